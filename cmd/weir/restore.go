@@ -169,7 +169,7 @@ func (r *restoreFlags) runFromBackup(cmd *cobra.Command) error {
 	if err := r.readNode(); err != nil {
 		return err
 	}
-	r.backup.File = r.file
+	r.backup.File, r.backup.Yes = r.file, isOn(cmd, yesFlag)
 	r.backup.HasOverrides = len(r.server.overrides) > 0
 	runAndExit(cmd, func(ctx context.Context, e *cli.Env) error {
 		return restore.RunBackup(ctx, e, r.options, r.backup)

@@ -68,6 +68,7 @@ func (r *restoreFlags) runLive(cmd *cobra.Command) error {
 	o.BytesPerSecond = r.backup.BytesPerSecond
 	o.Topics, o.Exclude = r.options.Topics, r.options.Exclude
 	o.AllowGaps, o.Force, o.Execute = r.options.AllowGaps, r.options.Force, r.options.Execute
+	o.Yes = isOn(cmd, yesFlag)
 	runOnCluster(cmd, func(ctx context.Context, e *cli.Env, cluster client.Options) error {
 		o.Cluster = cluster
 		return liverestore.Run(ctx, e, o)

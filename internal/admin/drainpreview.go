@@ -216,6 +216,11 @@ func (p DrainPreview) Describe() []string {
 	return lines
 }
 
+// IsRisky reports whether the drain leaves records with fewer copies, or may do so for all that could be read.
+func (p DrainPreview) IsRisky() bool {
+	return p.LeavesISR+p.StaysOut+len(p.InOneRack)+len(p.Unread) > 0
+}
+
 func countPartitions(n int) string {
 	if n == 1 {
 		return "1 partition"

@@ -30,11 +30,11 @@ const (
 )
 
 // ErrNoDrains means that no broker knows drains.
-var ErrNoDrains = errors.New("this cluster cannot drain a broker: it runs Apache Kafka, or a Weir older than 0.7")
+var ErrNoDrains = errors.New("this cluster cannot drain a broker: it runs Apache Kafka")
 
 // Drains is what one broker knows about drains.
 type Drains struct {
-	// Supported is false if that broker runs Apache Kafka or an older Weir. The other fields are then empty.
+	// Supported is false if that broker runs Apache Kafka. The other fields are then empty.
 	Supported bool
 	drain.Report
 	Automatic bool // weir.auto.drain.enable
@@ -236,7 +236,7 @@ func (d *Drainer) Check(ctx context.Context) error {
 		return err
 	}
 	return &cli.Failure{
-		Text: "these nodes run Apache Kafka or an older Weir, and would ignore a drain: " + cli.Join(d.Unable, ", "),
+		Text: "these nodes run Apache Kafka, and would ignore a drain: " + cli.Join(d.Unable, ", "),
 		Hint: "upgrade them, or unregister those that are gone", Code: 1,
 	}
 }

@@ -38,6 +38,7 @@ const (
 	RiskMovesKeys
 	RiskEndsProtection
 	RiskCutsOff
+	RiskKeepsLittle
 )
 
 var riskTitles = [...]string{
@@ -62,6 +63,7 @@ var riskTitles = [...]string{
 	RiskMovesKeys:      "This cannot be undone",
 	RiskEndsProtection: "This ends the protection",
 	RiskCutsOff:        "This can lock you out",
+	RiskKeepsLittle:    "This keeps next to nothing",
 }
 
 // Risk is one way in which a change can do harm. Each needs consent: a yes, --yes, or a name typed in the console.
@@ -86,6 +88,8 @@ type Judge struct {
 	ReadLogins   func() NodeLogins
 	// KeepsRecords reports whether a topic is seen to lose no record to its brokers' defaults.
 	KeepsRecords func(topic string) bool
+	// ReadFormer may be nil where no setting was removed.
+	ReadFormer func(client.Resource) (Former, error)
 }
 
 // NewJudge returns a Judge that reads the nodes' settings, defaults and logins at most once.
@@ -97,6 +101,7 @@ func NewJudge(ctx context.Context, c *client.Client, caller string) Judge {
 		ReadSettings: sync.OnceValue(func() NodeSettings { return readNodeSettings(ctx, c, nodes()) }),
 		ReadLogins:   sync.OnceValue(func() NodeLogins { return readNodeLogins(ctx, c, nodes()) }),
 		KeepsRecords: func(topic string) bool { return keepsRecords(ctx, c, topic, defaults) },
+		ReadFormer:   func(of client.Resource) (Former, error) { return ReadFormer(ctx, c, of) },
 	}
 }
 
@@ -133,6 +138,14 @@ func JudgeSetting(key, old string, value *string) []Risk {
 func affectsConnections(key string) bool {
 	parts := []string{"listener", "ssl.", "sasl.", "principal.", "max.connection"}
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(key, part) })
+}
+
+// JudgeNewTopic judges the settings with which a topic is created.
+func JudgeNewTopic(values map[string]string) (risks []Risk) {
+	for _, text := range ExplainTinyLimits(values) {
+		risks = append(risks, Risk{RiskKeepsLittle, text + ". A value may have a unit, as in 30d or 10GiB."})
+	}
+	return risks
 }
 
 // JudgeGrowth judges adding partitions to a topic.

@@ -59,7 +59,7 @@ func (s NodeSettings) mayUse(mechanism string) bool {
 	return !s.IsRead || slices.Contains(s.Mechanisms, mechanism)
 }
 
-// NodeLogins is as whom the nodes act towards each other. Apache Kafka and Weir up to 0.6 do not report that.
+// NodeLogins is as whom the nodes act towards each other. Apache Kafka does not report that.
 type NodeLogins struct {
 	Known      []acl.NodeLogin // without repetitions
 	IsComplete bool
@@ -201,11 +201,10 @@ func readNodeSettings(ctx context.Context, c *client.Client, nodes nodeList) (s 
 
 func readNodeLogins(ctx context.Context, c *client.Client, nodes nodeList) NodeLogins {
 	var reports []acl.NodeLogins
-	for _, broker := range surveyBrokers(ctx, c, nodes.serving, meaning.ReportNodeLogins, meaning.ReportClock) {
+	for _, broker := range surveyBrokers(ctx, c, nodes.serving, meaning.ReportNodeLogins) {
 		var report acl.NodeLogins
 		err := json.Unmarshal([]byte(broker.values[meaning.ReportNodeLogins]), &report)
-		// An older Weir counts with an empty report, because unlike Apache Kafka it needs no connection to itself.
-		if _, isWeir := broker.values[meaning.ReportClock]; err == nil || isWeir {
+		if err == nil {
 			reports = append(reports, report)
 		}
 	}

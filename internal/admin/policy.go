@@ -20,7 +20,7 @@ type Policy struct {
 	Protections  []policy.Protection
 	Exempt       []string // the topics that no prefix protects
 	Rules        policy.Rules
-	NonEnforcing []int32 // the nodes that run Apache Kafka or an older Weir
+	NonEnforcing []int32 // the nodes that run Apache Kafka
 
 	WithoutFloor []string          // the protected topics that have no retention floor
 	HeldByFloor  map[string]string // by topic, a broker's default that would delete records but for the floor
@@ -94,7 +94,7 @@ func AddProtections(ctx context.Context, c *client.Client, protections []policy.
 	for _, p := range protections {
 		edits = append(edits, client.Set(p.Key(), policy.On))
 	}
-	for _, topic := range exempt { // an older controller would not end them by itself
+	for _, topic := range exempt { // Apache Kafka's controller would not end them by itself
 		edits = append(edits, client.Unset(policy.ExemptionKey(topic)))
 	}
 	return c.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeBroker}, edits...)

@@ -74,7 +74,7 @@ func (h *DescribeConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) w
 				row.Configs = append(row.Configs, configRow(req, e))
 			}
 		}
-		for _, e := range append(h.listProtections(img, q), listHolds(img, q)...) {
+		for _, e := range slices.Concat(h.listProtections(img, q), h.listFormer(img, q), listHolds(img, q)) {
 			row.Configs = append(row.Configs, configRow(req, e))
 		}
 		if err := c.Conn.Reserve(wire.PrepareResponse(&row).Total() + filtered*filteredKeyCost); err != nil {

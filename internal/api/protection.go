@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,6 +60,20 @@ func (h *DescribeConfigs) listProtections(img *image.Image, q *kmsg.DescribeConf
 				entries = append(entries, reportEntry(policy.FloorsKey+"."+t.Name, "", text))
 			}
 		}
+	}
+	return entries
+}
+
+// listFormer returns the rows that policy.FormerKey stands for, if the resource names it.
+func (h *DescribeConfigs) listFormer(img *image.Image, q *kmsg.DescribeConfigsRequestResource) []config.Entry {
+	if !slices.Contains(q.ConfigNames, policy.FormerKey) {
+		return nil
+	}
+	res := image.Resource{Type: int8(q.ResourceType), Name: q.ResourceName}
+	held := policy.ListHeld(img, h.Configs.Effective(), res)
+	var entries []config.Entry
+	for _, key := range slices.Sorted(maps.Keys(held)) {
+		entries = append(entries, reportEntry(policy.FormerKey+"."+key, "", held[key]))
 	}
 	return entries
 }

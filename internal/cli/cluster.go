@@ -17,9 +17,6 @@ type ClusterFlags struct {
 
 	// TakesControllers says that the command can work with bootstrap.controllers of a file.
 	TakesControllers bool
-	// LocalLogin sends the credentials of a file without an address to the local default. It is only for the commands that
-	// did so in earlier releases.
-	LocalLogin bool
 }
 
 // Cluster is the cluster that a command works with.
@@ -153,7 +150,7 @@ func (j *Jopt) findCluster(e *Env, g *Given) error {
 		return Failf("nothing was done: the command has words that belong to no flag, and no --%s", address)
 	}
 	_, takesControllers := j.find(ControllerFlag)
-	err := flagValues(g.values).findCluster(e, address, configFlags, takesControllers, j.LocalDefault)
+	err := flagValues(g.values).findCluster(e, address, configFlags, takesControllers)
 	if err == nil && g.Changes {
 		e.AnnounceCluster() // before the tool asks for confirmation
 	}
@@ -175,7 +172,7 @@ func (a *Argparse) findCluster(e *Env, p *Parsed) error {
 	if p.NodeConfig != "" && p.Has(ProfileFlag) {
 		delete(p.values, ConfigFlag) // the profile's file takes its place
 	}
-	return flagValues(p.values).findCluster(e, BootstrapFlag, argparseConfigFlags, hasFlag(flags, ControllerFlag), false)
+	return flagValues(p.values).findCluster(e, BootstrapFlag, argparseConfigFlags, hasFlag(flags, ControllerFlag))
 }
 
 // flagValues are the values of a parsed command line, by flag.
@@ -213,12 +210,12 @@ func (v flagValues) clusterFlags(address string, files []string) (f ClusterFlags
 	return f, nil
 }
 
-func (v flagValues) findCluster(e *Env, address string, files []string, takesControllers, localLogin bool) error {
+func (v flagValues) findCluster(e *Env, address string, files []string, takesControllers bool) error {
 	f, err := v.clusterFlags(address, files)
 	if err != nil {
 		return err
 	}
-	f.TakesControllers, f.LocalLogin = takesControllers, localLogin
+	f.TakesControllers = takesControllers
 	c, err := e.FindCluster(f)
 	if err != nil {
 		return err

@@ -96,6 +96,17 @@ func (c *Client) Configs(ctx context.Context, synonyms bool, resources ...Resour
 	return resp.Resources, nil
 }
 
+// ReadKeys reads some keys of one resource.
+func (c *Client) ReadKeys(ctx context.Context, of Resource, keys ...string) (ConfigValues, error) {
+	req := ConfigsRequest(keys, of)
+	resp, err := SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", of.ownerOr(AnyNode), req)
+	if err != nil {
+		return nil, err
+	}
+	row, err := Single(resp.Resources)
+	return ValuesOf(row), err
+}
+
 // ownerOr returns the node that alone knows the settings of a resource, or else other.
 func (r Resource) ownerOr(other int32) int32 {
 	id, err := strconv.ParseInt(r.Name, 10, 32)

@@ -127,7 +127,7 @@ func defaultCluster(f cli.ClusterFlags, credentials bool) (c cli.Cluster, err er
 			return c, cli.Wrap(BootstrapVariable+": ", err)
 		}
 	}
-	if credentials && (address != "" || !f.LocalLogin) {
+	if credentials {
 		text := fmt.Sprintf("the settings have credentials but no %s, so they are not sent to %s (%s)", serversKey, c.Bootstrap, c.Source)
 		return c, &cli.Failure{Text: text, Hint: addAddress, Code: 1}
 	}

@@ -55,7 +55,6 @@ type Cluster struct {
 	Open          []txn.Open
 	Groups        []Group  // in order of their ids
 	Holds         hold.Set // the work for weir restore --finish
-	LegacyHolds   hold.Set // that which Weir 0.5 has left in a group
 	Logs          map[client.Partition]Log
 	Remote        admin.RemoteUsage
 	Mirrors       *survey.View // nil without links

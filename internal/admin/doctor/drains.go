@@ -235,7 +235,7 @@ func ignoredDrains(c *Cluster) []Finding {
 	}
 	return []Finding{{
 		Severity: Risk, Title: count(len(unable), "node") + " cannot obey a drain",
-		Why: fmt.Sprintf("Apache Kafka or an older Weir runs on nodes %v. Such a leader waits for the drained "+
+		Why: fmt.Sprintf("Apache Kafka runs on nodes %v. Such a leader waits for the drained "+
 			"brokers %v again, and such a controller elects them", unable, drained),
 		Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone"}},
 	}}

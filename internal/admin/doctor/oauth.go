@@ -93,7 +93,7 @@ func ignoredGroupACLs(c *Cluster) []Finding {
 	if nodes := cluster.WithoutGroups; len(nodes) > 0 {
 		out = append(out, Finding{
 			Severity: Risk, Title: count(len(nodes), "node") + " cannot enforce ACLs for groups",
-			Why: fmt.Sprintf("Apache Kafka or an older Weir runs on nodes %v. Such a broker ignores a group's ALLOW "+
+			Why: fmt.Sprintf("Apache Kafka runs on nodes %v. Such a broker ignores a group's ALLOW "+
 				"and DENY, and such a controller refuses the changes that only a group is allowed", nodes),
 			Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone"}},
 		})

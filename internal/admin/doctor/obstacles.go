@@ -48,7 +48,7 @@ func obstructedRecovery(c *Cluster) (out []Finding) {
 		}
 		out = append(out, Finding{
 			Severity: Risk, Title: fmt.Sprintf("controller %d cannot query the brokers", v.ID),
-			Why: fmt.Sprintf("balancing and fast failover need that, as do brokers of Apache Kafka or an older Weir after a power cut. "+
+			Why: fmt.Sprintf("balancing and fast failover need that, as do brokers of Apache Kafka after a power cut. "+
 				"It cannot ask brokers %v; at broker %d: %s",
 				brokers, example.Broker, escape.Text(example.Cause)),
 			Cures: []Cure{{What: "give it the brokers' inter.broker.listener.name, with that listener's protocol, ssl.* and sasl.* settings, " +

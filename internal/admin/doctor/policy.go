@@ -39,7 +39,7 @@ func unenforcedPolicy(c *Cluster) (out []Finding) {
 	}
 	return append(out, Finding{
 		Severity: Risk, Title: count(len(ids), "node") + " cannot enforce protections and rules for topics",
-		Why: "Apache Kafka or an older Weir runs on " + some(ids) + ". Such a broker trims protected topics, " +
+		Why: "Apache Kafka runs on " + some(ids) + ". Such a broker trims protected topics, " +
 			"and such a controller accepts any change while it is active",
 		Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone; " +
 			"a dedicated controller is also listed until it registers, which needs metadata.version 3.7-IV0"}},
@@ -61,7 +61,7 @@ func checkFloors(p admin.Policy) (out []Finding) {
 			Severity: Advice, Title: "the retention of " + escape.Text(some(p.WithoutFloor)) + " has no floor yet",
 			Why: "despite the protection, a broker with shorter defaults would delete records sooner",
 			Cures: []Cure{{What: "keep the brokers' retention defaults equal until the topics have leaders, " +
-				"and these and the active controller run Weir 0.6 or later"}},
+				"and these and the active controller run Weir"}},
 		})
 	}
 	return out

@@ -7,12 +7,10 @@ import (
 	"strings"
 
 	"weir/internal/admin"
-	"weir/internal/admin/group"
 	"weir/internal/base/escape"
 	"weir/internal/base/meaning"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
-	"weir/internal/metadata/hold"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 )
@@ -27,29 +25,11 @@ func (r *reader) readHolds(ctx context.Context) (err error) {
 	return err
 }
 
-// readLegacyHolds reads the group in which Weir 0.5 kept the limits of restored topics.
-func (r *reader) readLegacyHolds(ctx context.Context, listed []group.Listed) error {
-	if !slices.ContainsFunc(listed, group.Listed.IsHoldGroup) {
-		return nil
-	}
-	commits, err := group.Committed(ctx, r.Client, meaning.RestoreGroup)
-	if err != nil {
-		return fmt.Errorf("group %s: %w", meaning.RestoreGroup, err)
-	}
-	r.LegacyHolds = hold.Set{}
-	for p, commit := range commits {
-		if t := r.Topic(p.Topic); t != nil {
-			r.LegacyHolds.AddLegacy(t.ID, hold.Start{Group: hold.LegacyGroup}, commit.Metadata)
-		}
-	}
-	return nil
-}
-
 // unfinishedRestores reports the restored topics that still have no limit, or keep their tombstones.
 func unfinishedRestores(c *Cluster) []Finding {
 	var names []string
 	for _, t := range c.Topics {
-		hadLimit := c.Holds[t.ID].Retention != nil || c.LegacyHolds[t.ID].Retention != nil
+		hadLimit := c.Holds[t.ID].Retention != nil
 		isUnlimited := t.Cleanup.Delete && t.Cleanup.RetentionMs < 0 && t.Cleanup.RetentionBytes < 0
 		isHeld := hadLimit && isUnlimited || c.Holds[t.ID].Tombstones
 		if isHeld && !c.isBeingCopied(t.Name) {

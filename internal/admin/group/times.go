@@ -203,7 +203,9 @@ func readPolicies(
 	if len(allowed) == 0 {
 		return nil, denial
 	}
-	keys := slices.Concat(retentionKeys, []string{config.TieredKey, mirror.StateKey, meaning.ReportCleanupSuspended})
+	keys := slices.Concat(retentionKeys, []string{
+		config.TieredKey, mirror.StateKey, meaning.ReportCleanupSuspended, meaning.ReportFormer,
+	})
 	configs, err := c.TopicConfigs(ctx, client.AnyNode, allowed, keys...)
 	policies := map[string]probe.Policy{}
 	for topic, values := range configs {
@@ -218,6 +220,7 @@ var retentionKeys = []string{"cleanup.policy", string(lag.ByTime), string(lag.By
 
 // parsePolicy returns an error along with a policy whose retention is not known.
 func parsePolicy(topic string, values client.ConfigValues) (probe.Policy, error) {
+	maps.Copy(values, admin.ParseFormer(values))
 	var cleanup admin.Cleanup
 	settings := config.Topic{RemoteStorage: config.Tiered(values)}
 	for _, key := range retentionKeys {

@@ -22,7 +22,7 @@ import (
 const reportTimeout = 3 * time.Second
 
 // ErrNoReport is the cause for a broker that keeps no accounts.
-var ErrNoReport = errors.New("it runs Apache Kafka, or Weir 0.7 or older")
+var ErrNoReport = errors.New("it runs Apache Kafka")
 
 // Unmeasured is a broker whose share is missing.
 type Unmeasured struct {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/metadata/policy"
 )
@@ -24,7 +25,7 @@ type Unprotection struct {
 	NeedsExemption bool // a prefix covers it
 }
 
-const noProtections = "the brokers run Apache Kafka or an older Weir, which cannot protect topics"
+const noProtections = "the brokers run Apache Kafka, which cannot protect topics"
 
 func (p *Plan) planTopics(spec *Spec, state *State) {
 	newPrefixes := p.planPrefixes(spec, state.Policy)
@@ -34,7 +35,7 @@ func (p *Plan) planTopics(spec *Spec, state *State) {
 		have, exists := state.Topics[name]
 		if exists {
 			p.planSize(want, have)
-			p.planSettings(want, have, state.Policy)
+			p.planSettings(state.Judge, want, have, state.Policy)
 		} else {
 			p.planCreation(want, created)
 		}
@@ -47,7 +48,7 @@ func (p *Plan) planTopics(spec *Spec, state *State) {
 		}
 	}
 	if len(p.Protect) > 0 && len(state.Policy.NonEnforcing) > 0 {
-		p.warnf("these nodes ignore protections until they are upgraded: %s", cli.Some(state.Policy.NonEnforcing))
+		p.warnf("these nodes run Apache Kafka, and ignore protections: %s", cli.Some(state.Policy.NonEnforcing))
 	}
 	p.postponeForNewTopics(state)
 }
@@ -101,10 +102,8 @@ func (p *Plan) planCreation(t Topic, created map[string]string) {
 		values[key] = t.Config[key].Value
 		details = append(details, key+"="+addUnit(key, values[key]))
 	}
-	for _, text := range admin.ExplainTinyLimits(values) {
-		p.warnf("topic %s: %s", t.Name, text)
-	}
-	p.addChange(Add, "topic", t.Name, cmp.Or(strings.Join(details, " "), "the brokers' defaults"))
+	detail := cmp.Or(strings.Join(details, " "), "the brokers' defaults")
+	p.addChange(Add, "topic", t.Name, detail, admin.JudgeNewTopic(values)...)
 	p.Create = append(p.Create, t)
 }
 
@@ -133,7 +132,7 @@ func (p *Plan) planSize(want Topic, have TopicState) {
 }
 
 // compareSetting also stores a value that equals the default, so that it survives a change of the default.
-func compareSetting(topic, key string, want Setting, have TopicState) (_ Change, differs bool) {
+func compareSetting(judge admin.Judge, topic, key string, want Setting, have TopicState) (_ Change, differs bool) {
 	old, isOwn := have.Config[key]
 	shown := addUnit(key, old)
 	change := Change{Action: Update, Kind: "topic", Name: topic}
@@ -148,16 +147,21 @@ func compareSetting(topic, key string, want Setting, have TopicState) (_ Change,
 		shown = strings.TrimSpace(addUnit(key, old) + " (default)")
 	}
 	change.Detail = describeUpdate(key, shown, addUnit(key, want.Value))
-	change.Risks = admin.JudgeSetting(key, normalize(key, old), &want.Value)
 	change.Command = "weir topic set " + topic + " " + cli.Quote(key+"="+want.Value)
-	return change, !isOwn || normalize(key, old) != normalize(key, want.Value)
+	if isOwn && normalize(key, old) == normalize(key, want.Value) {
+		return change, false
+	}
+	old = normalize(key, old)
+	ended := judge.JudgeFormer(client.TopicResource(topic), key, old, &want.Value)
+	change.Risks = append(admin.JudgeSetting(key, old, &want.Value), ended...)
+	return change, true
 }
 
-func (p *Plan) planSettings(want Topic, have TopicState, current admin.Policy) {
+func (p *Plan) planSettings(judge admin.Judge, want Topic, have TopicState, current admin.Policy) {
 	changed, safe, isRisky := map[string]Setting{}, map[string]Setting{}, false
 	for _, key := range sortKeys(want.Config) {
 		setting := want.Config[key]
-		change, differs := compareSetting(want.Name, key, setting, have)
+		change, differs := compareSetting(judge, want.Name, key, setting, have)
 		if !differs {
 			continue
 		}

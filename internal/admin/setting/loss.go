@@ -17,8 +17,10 @@ const surveyTimeout = 3 * time.Second
 
 // judgeBrokers judges each edit against the values in force, which other keys and each broker's file may decide.
 func (plan *Change) judgeBrokers(ctx context.Context, c *client.Client) {
+	judge := admin.NewJudge(ctx, c, "")
 	for _, edit := range plan.listEffective() {
 		olds := []string{findInForce(plan.current, edit.Key)}
+		plan.Risks = append(plan.Risks, judge.JudgeFormer(plan.Of, edit.Key, olds[0], edit.Value)...)
 		isShared := find(plan.current, edit.Key).Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig
 		if plan.Of.Name == "" && !isShared && canDelete(edit.Key) {
 			olds = surveyInForce(ctx, c, edit.Key)

@@ -9,7 +9,10 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/topic"
+	"weir/internal/metadata/policy"
 )
+
+const policyKey = "cleanup.policy"
 
 // judgeTopic judges each edit, and says what all of them mean for the topic's records and groups.
 func (plan *Change) judgeTopic(ctx context.Context, c *client.Client) error {
@@ -17,14 +20,27 @@ func (plan *Change) judgeTopic(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	before := Values(plan.current)
+	former, err := admin.ReadFormer(ctx, c, plan.Of)
+	if err != nil {
+		return err
+	}
+	described := Values(plan.current)
+	before := maps.Clone(described)
+	maps.Copy(before, former)
 	after, concernsRetention := maps.Clone(before), false
 	for _, edit := range plan.listEffective() {
 		value := edit.Value
 		if value == nil && canDelete(edit.Key) {
 			value = findDefault(ctx, c, edit.Key)
 		}
-		plan.Risks = append(plan.Risks, admin.JudgeSetting(edit.Key, before[edit.Key], value)...)
+		risks := admin.JudgeSetting(edit.Key, described[edit.Key], value)
+		plan.Risks = slices.Concat(plan.Risks, risks, former.JudgeEnd(edit.Key, described[edit.Key], edit.Value))
+		if edit.Key == "retention.ms" && len(risks) > 0 && after[policyKey] == before[policyKey] {
+			after[policyKey] = described[policyKey] // a lowered limit deletes despite a former policy
+		}
+		if edit.Value == nil && len(risks) > 0 && policy.IsCleanupKey(edit.Key) {
+			plan.Notef("Weir's brokers follow the removed %s for up to a day more.", edit.Key)
+		}
 		delete(after, edit.Key)
 		if value != nil {
 			after[edit.Key] = *value

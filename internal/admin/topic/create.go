@@ -52,13 +52,15 @@ func PlanCreation(ctx context.Context, c *client.Client, request kmsg.CreateTopi
 			values[setting.Name] = *setting.Value
 		}
 	}
+	chosen := map[string]string{} // the brokers' own limits are their operator's choice
+	if cleanup, isKnown := values["cleanup.policy"]; isKnown {
+		chosen["cleanup.policy"] = cleanup
+	}
 	for _, setting := range request.Configs {
-		values[setting.Name] = *setting.Value
+		values[setting.Name], chosen[setting.Name] = *setting.Value, *setting.Value
 		concernsRetention = concernsRetention || slices.Contains(admin.RetentionKeys(), setting.Name)
 	}
-	for _, text := range admin.ExplainTinyLimits(values) {
-		plan.Warnf(admin.RiskDeletesRecords, "%s. A value may have a unit, as in 30d or 10GiB.", text)
-	}
+	plan.Risks = append(plan.Risks, admin.JudgeNewTopic(chosen)...)
 	retention, expires := admin.ReadRetention(values)
 	if len(plan.Risks) == 0 && concernsRetention && expires && retention.IsLoose() {
 		plan.Notef("%s", retention.Explain())

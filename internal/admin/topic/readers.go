@@ -116,7 +116,8 @@ func warnOfReaders(p *admin.Preview, uses []*usage.Topic) {
 // PreviewExpiry says what a topic's groups lose when its records before a time expire.
 func PreviewExpiry(ctx context.Context, c *client.Client, p *admin.Preview, t admin.Topic, oldest time.Time) {
 	const timeout = 5 * time.Second
-	p.Notef("The retention will reach back to %s.", amount.DescribeTime(oldest, time.Now()))
+	p.Notef("The retention will reach back to %s. On Weir, older records stay if they arrived later.",
+		amount.DescribeTime(oldest, time.Now()))
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	extents := Locate(bounded, c, t, t.Partitions, reader.Position{Time: &oldest})

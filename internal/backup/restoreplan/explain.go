@@ -102,16 +102,12 @@ func listChangedConfigs(a, b *backup.Topic) []string {
 // explain adds the notes on which points are used, and on what they leave open.
 func (p *Past) explain(plan *Plan, now time.Time) {
 	until := p.until.Time.UTC().Format(time.RFC3339Nano)
-	switch {
-	case p.until.isLegacy:
-		plan.notef("Weir 0.6 began this restore, so it has the records of point %d up to %s, "+
-			"and that point's settings, ACLs and schemas.", p.last.Number, until)
-	case p.base.Number == 0:
+	if p.base.Number == 0 {
 		plan.notef("Each partition ends before its first record of %s or later.", until)
-		plan.notef("Warning: no point is known to be older than that. Settings are those of point %d, "+
+		plan.warnf("no point is known to be older than that. Settings are those of point %d, "+
 			"whatever was deleted before it is missing, and groups do not repeat what they have read since.",
 			p.first.Number)
-	default:
+	} else {
 		plan.notef("This is the state of point %d, taken at %s, with the records that were added up to %s.",
 			p.base.Number, p.base.Time.UTC().Format(time.RFC3339), until)
 		if len(plan.Groups) > 0 {
@@ -121,15 +117,15 @@ func (p *Past) explain(plan *Plan, now time.Time) {
 	}
 	p.explainLastPoint(plan, now)
 	if p.last.Time.After(now.Add(clockTolerance)) {
-		plan.notef("Warning: a clock is wrong, because point %d is dated in the future. It may lack the last records.",
+		plan.warnf("a clock is wrong, because point %d is dated in the future. It may lack the last records.",
 			p.last.Number)
 	}
 	if len(p.until.misdated) > 0 {
-		plan.notef("Warning: a clock is wrong, because the times of these points are out of order, "+
+		plan.warnf("a clock is wrong, because the times of these points are out of order, "+
 			"and are not relied on: %s.", joinNames(p.until.misdated))
 	}
 	if len(p.until.damaged) > 0 {
-		plan.notef("Warning: these points may be closer to that time, but cannot be read: %s.",
+		plan.warnf("these points may be closer to that time, but cannot be read: %s.",
 			joinNames(p.until.damaged))
 	}
 	if changed := p.listChangedResources(); len(changed) > 0 {
@@ -138,35 +134,35 @@ func (p *Past) explain(plan *Plan, now time.Time) {
 	}
 	for _, fault := range p.first.ListFaults() {
 		if p.first != p.last {
-			plan.notef("Warning: %s: %s", faulty, config.OneLine(fault))
+			plan.warnf("%s: %s", faulty, config.OneLine(fault))
 		}
 	}
 	for _, sentence := range slices.Sorted(maps.Keys(p.findings)) {
 		names := joinNames(slices.Compact(p.findings[sentence]))
 		if sentence == emptied {
-			plan.notef("Warning: "+emptied+".", names)
+			plan.warnf(emptied+".", names)
 		} else {
-			plan.notef("Warning: %s: %s.", sentence, names)
+			plan.warnf("%s: %s.", sentence, names)
 		}
 	}
 }
 
 // explainLastPoint says how to get a better point to end with.
 func (p *Past) explainLastPoint(plan *Plan, now time.Time) {
-	const lacks = "Warning: point %d is older than that, so it lacks the records in between. "
+	const lacks = "point %d is older than that, so it lacks the records in between. "
 	const useBest = "Leave out --point and --at to use point %d."
 	switch best := p.until.After; {
 	case best > p.last.Number:
-		plan.notef(lacks+useBest, p.last.Number, best)
+		plan.warnf(lacks+useBest, p.last.Number, best)
 	case best > 0 && best < p.last.Number:
-		plan.notef("Warning: point %d is not the first after that time, "+
+		plan.warnf("point %d is not the first after that time, "+
 			"so it may lack what was deleted since. "+useBest,
 			p.last.Number, best)
 	case !p.last.Time.Before(p.until.Time):
 	case p.until.Time.After(now.Add(clockTolerance)):
-		plan.notef("Warning: that time is in the future, so nothing is undone; check the time and its zone.")
+		plan.warnf("that time is in the future, so nothing is undone; check the time and its zone.")
 	default:
-		plan.notef(lacks+"If the cluster still has them, run weir backup first.", p.last.Number)
+		plan.warnf(lacks+"If the cluster still has them, run weir backup first.", p.last.Number)
 	}
 }
 

@@ -37,7 +37,7 @@ func readHolds(point *backup.Point) hold.Set {
 
 func (p *Plan) planHold(t Topic, earlier hold.Hold) hold.Hold {
 	if t.Source.LacksConfigs {
-		p.notef("Warning: the point lacks the configs of topic %s, so set its retention yourself.", t.Name)
+		p.warnf("the point lacks the configs of topic %s, so set its retention yourself.", t.Name)
 		return hold.Hold{}
 	}
 	// Tombstones are held for the readers that continue at an old position.

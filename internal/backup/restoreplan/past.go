@@ -45,8 +45,6 @@ type Past struct {
 	choice     Choice
 	// first and last are the ends of the points that are read. base is first, or is empty if that is not earlier.
 	first, last, base *backup.Point
-	// positions has the groups' positions before the time. Except in a legacy restore, it is base.
-	positions *backup.Point
 	// previous has the logs of the point before base, if base's run had not ended by the time.
 	previous map[uuid.UUID][]storedLog
 	splices  map[uuid.UUID][]*splice
@@ -111,10 +109,6 @@ func (p *Past) readPoints(ctx context.Context) ([]*backup.Point, error) {
 	if p.first.Number <= p.until.Before {
 		p.base = p.first
 	}
-	p.positions = p.base
-	if p.until.isLegacy && !p.last.Time.Before(p.until.Time) {
-		p.positions = new(backup.Point)
-	}
 	hasEnded := !p.base.Finished.IsZero() && p.base.Finished.Before(p.until.Time)
 	if hasEnded || p.base.Number != p.until.Before || p.until.previous == 0 {
 		return points, nil
@@ -125,9 +119,6 @@ func (p *Past) readPoints(ctx context.Context) ([]*backup.Point, error) {
 	}
 	if err != nil {
 		return nil, err
-	}
-	if p.until.isLegacy {
-		p.positions = previous
 	}
 	p.previous = map[uuid.UUID][]storedLog{}
 	for i, t := range previous.Topics {
@@ -165,7 +156,7 @@ func (p *Past) spliceAll(ctx context.Context, names [][]*version) error {
 	searches, ctx := errgroup.WithContext(ctx)
 	searches.SetLimit(parallelSearches)
 	for _, v := range slices.Concat(names...) {
-		if !p.choice.includes(v.topics[0]) || p.until.isLegacy && isRegistry(v.topics[0]) {
+		if !p.choice.includes(v.topics[0]) {
 			continue
 		}
 		var copies [][]storedLog // by partition
@@ -283,7 +274,7 @@ func (p *Past) Plan(topics []Topic, c Cluster, now time.Time) *Plan {
 	for i, t := range plan.Topics {
 		plan.Topics[i].splices = p.splices[t.Source.ID]
 	}
-	plan.rewindGroups(p.positions, p.last)
+	plan.rewindGroups(p.base, p.last)
 	p.explain(plan, now)
 	return plan
 }

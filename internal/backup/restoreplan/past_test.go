@@ -54,7 +54,7 @@ type verdict struct {
 
 func (m *model) checkMoment(moment modelPoint) {
 	plan, past := planUntil(m.t, m.repository, moment.taken, Choice{})
-	v := verdict{model: m, at: moment.taken, notes: plan.Notes}
+	v := verdict{model: m, at: moment.taken, notes: slices.Concat(plan.Notes, plan.Warnings)}
 	for _, p := range m.points {
 		if !p.misdated && p.taken.Before(v.at) {
 			v.around = nil
@@ -254,8 +254,8 @@ func TestUntilJoinsTwoSeries(t *testing.T) {
 		copyAfresh(t, r, topic, 35, 0, plain(0, 2), txn(2, 1))
 		copyAfresh(t, r, topic, 200, test.start, test.later...)
 		plan, _ := planUntil(t, r, time.UnixMilli(75), Choice{})
-		notes := strings.Join(plan.Notes, "\n")
-		isNoted := strings.Contains(notes, test.note) && strings.Contains(notes, "Warning") == (test.note != "")
+		notes := strings.Join(plan.Warnings, "\n")
+		isNoted := strings.Contains(notes, test.note) && (notes != "") == (test.note != "")
 		if got := readLog(t, r, plan.Topics[0], 0); got != test.want || !isNoted {
 			t.Errorf("%s: got %q and %s", name, got, notes)
 		}
@@ -300,7 +300,7 @@ func TestUntilReadsPastPointsFromTheFuture(t *testing.T) {
 	}
 	plan, _ := planUntil(t, m.repository, m.now.Add(-90*time.Minute), Choice{})
 	got := readRecords(t, m.repository, plan.Topics[0], 0, 0)
-	if len(got) != 3 || !strings.Contains(strings.Join(plan.Notes, ""), "not relied on: 2, 3.") {
+	if len(got) != 3 || !strings.Contains(strings.Join(plan.Warnings, ""), "not relied on: 2, 3.") {
 		t.Errorf("got %d records and %q", len(got), plan.Notes)
 	}
 }
@@ -331,8 +331,8 @@ func TestUntilAdvisesOnTheLastPoint(t *testing.T) {
 		must(t, err)
 		past, err := until.Rewind(t.Context(), m.repository, last, Choice{})
 		must(t, err)
-		notes := strings.Join(past.Plan(nil, Cluster{Brokers: 1}, m.now).Notes, "\n")
-		if !strings.Contains(notes, test.want) || strings.Contains(notes, "Warning") != (test.want != "") {
+		notes := strings.Join(past.Plan(nil, Cluster{Brokers: 1}, m.now).Warnings, "\n")
+		if !strings.Contains(notes, test.want) || (notes != "") != (test.want != "") {
 			t.Errorf("%+v: got %s", test, notes)
 		}
 	}

@@ -54,6 +54,8 @@ type Plan struct {
 	Overruled map[string]string
 	// Notes are sentences about what is left out or changed.
 	Notes []string
+	// Warnings are sentences about what may differ from what the user expects. They need consent.
+	Warnings []string
 }
 
 // New completes topics that have a Name and a Source.
@@ -89,4 +91,8 @@ func (p *Plan) IsBeside() bool {
 
 func (p *Plan) notef(format string, args ...any) {
 	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+}
+
+func (p *Plan) warnf(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }

@@ -37,7 +37,7 @@ func (p *Plan) WarnOfExpiry(ctx context.Context, h *backup.History, now time.Tim
 	if runningCluster == p.Point.ClusterID {
 		advice = "It keeps the point once this restore has begun"
 	}
-	p.notef("Warning: weir backup --keep may delete point %d from %s on. %s.",
+	p.warnf("weir backup --keep may delete point %d from %s on. %s.",
 		p.First, due.UTC().Format(time.RFC3339), advice)
 	return nil
 }

@@ -139,7 +139,7 @@ func TestOnlyANearExpiryIsWarnedOf(t *testing.T) {
 		r, h := writePoints(t, test.keep)
 		p := planPoint(t, r, test.point)
 		must(t, p.WarnOfExpiry(t.Context(), h, time.Unix(1, 0), test.cluster))
-		if got := strings.Join(p.Notes, ""); !strings.Contains(got, test.want) || test.want == "" && got != "" {
+		if got := strings.Join(p.Warnings, ""); !strings.Contains(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("%+v: got %q", test, got)
 		}
 	}

@@ -21,21 +21,7 @@ type Until struct {
 	previous int64 // the point before Before
 	// These lie between Before and After, and may be on either side of the time.
 	misdated, damaged []int64
-	isLegacy          bool
 }
-
-// AsLegacy returns how to continue a restore that Weir 0.6 began. That copied the records of one point up to the time,
-// and all its schemas. Those of another point would not fit what the topics already have.
-func (u Until) AsLegacy(last int64) Until {
-	legacy := Until{Time: u.Time, Before: last, isLegacy: true}
-	if u.Before < last {
-		legacy.previous = u.Before
-	}
-	return legacy
-}
-
-// IsLegacy reports whether u comes from AsLegacy.
-func (u Until) IsLegacy() bool { return u.isLegacy }
 
 // LocateUntil finds the points around a time, which may be zero.
 func LocateUntil(ctx context.Context, h *backup.History, at, now time.Time) (Until, error) {

@@ -38,6 +38,7 @@ const (
 	ReportRegistryServer     = "weir.registry.server"
 	ReportRegistryHealth     = "weir.registry.health"
 	ReportRegistryDeleted    = "weir.registry.topic.deleted"
+	ReportFormer             = "weir.former"
 	ReportFloors             = "weir.floors"
 	ReportProtections        = "weir.protections"
 	ReportTopicProtection    = "weir.protection"

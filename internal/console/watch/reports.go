@@ -42,7 +42,7 @@ func (r *run) readReports(ctx context.Context, b *brokerModel, address string, g
 	return responds
 }
 
-// requestReports returns nil for Apache Kafka and for an older Weir.
+// requestReports returns nil for Apache Kafka.
 func requestReports(ctx context.Context, from kmsg.Requestor, broker int32) (*reports, error) {
 	req := client.ConfigsRequest([]string{drain.ReportKey, slowness.ReportKey}, client.BrokerResource(broker))
 	resp, err := req.RequestWith(ctx, from)

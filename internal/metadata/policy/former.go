@@ -179,18 +179,67 @@ func ApplyFloors(img *image.Image, broker int32, defaults Defaults, topic string
 	if len(former) == 0 {
 		return overrides, nil
 	}
-	resolved, _ := defaults.StoredTopic(overrides) // the replicas log invalid settings
-	own := floorOf(resolved)
-	kept := own
-	for _, f := range former {
-		kept = longerOf(kept, own.with(f.topicKey(), f.Value))
-	}
-	kept = kept.applyLowered(own, former)
+	own, kept := keepFormer(defaults, overrides, former)
 	all, replaced := replaceShorter(overrides, own, kept)
 	if replaced == nil {
 		return overrides, nil
 	}
 	return all, describeReprieve(own, former)
+}
+
+// keepFormer returns what a topic keeps without its former settings, and with them.
+func keepFormer(defaults Defaults, overrides map[string]string, former []Former) (own, kept floor) {
+	resolved, _ := defaults.StoredTopic(overrides) // the replicas log invalid settings
+	own = floorOf(resolved)
+	kept = own
+	for _, f := range former {
+		kept = longerOf(kept, own.with(f.topicKey(), f.Value))
+	}
+	return own, kept.applyLowered(own, former)
+}
+
+// FormerKey, in a DescribeConfigs, returns a row for each result of ListHeld, named FormerKey, a dot and the setting.
+const FormerKey = meaning.ReportFormer
+
+// ListHeld returns the values that removed settings keep in force, by the keys of a topic, a broker or the cluster.
+// Setting such a key ends that. For a topic, they are the values that keep more than the defaults.
+func ListHeld(img *image.Image, defaults Defaults, res image.Resource) map[string]string {
+	owner, found := findOwner(img, res)
+	if !found || img.Protections().Len() == 0 {
+		return nil
+	}
+	if res.Type == image.ResourceTopic {
+		return listHeldOfTopic(img, defaults, res.Name)
+	}
+	held := map[string]string{}
+	for _, f := range slices.Concat(listFormer(img, clusterOwner), listFormer(img, owner)) {
+		if _, isSet := img.Configs(res.Type, res.Name)[f.Setting]; isSet {
+			continue
+		}
+		key := f.topicKey()
+		kept := floor{}.with(key, f.Value)
+		if other, isHeld := held[f.Setting]; isHeld {
+			kept = longerOf(kept, floor{}.with(key, other))
+		}
+		held[f.Setting] = kept.toConfigs()[key]
+	}
+	return held
+}
+
+func listHeldOfTopic(img *image.Image, defaults Defaults, topic string) map[string]string {
+	var former []Former
+	t, _ := img.Topic(topic) // findOwner has found it
+	_, replicas := listHolders(t)
+	for _, broker := range replicas {
+		former = append(former, ListInherited(img, broker, topic)...)
+	}
+	if len(former) == 0 {
+		return nil
+	}
+	overrides, _ := ApplyFloor(img, defaults, topic)
+	own, kept := keepFormer(defaults, overrides, former)
+	_, replaced := replaceShorter(overrides, own, kept)
+	return replaced
 }
 
 // applyLowered lets the limits that somebody has lowered, and no others, delete despite a former policy.

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
@@ -23,10 +22,6 @@ import (
 
 // AnyBroker stands for whichever broker responds. Only requests that change nothing are sent to it.
 const AnyBroker int32 = -1
-
-// keySince07 identifies the brokers of Weir 0.7 and later. Brokers do not report their release, but those before 0.7
-// leave this key out.
-const keySince07 = meaning.ReportSuperUser
 
 var (
 	// ErrUnsupported means that the cluster runs Apache Kafka, or a release of Weir without mirroring.
@@ -89,7 +84,6 @@ type report struct {
 	err         error
 	canMirror   bool
 	hasRegistry bool
-	isSince07   bool
 	links       []mirror.LinkStatus
 	statuses    map[image.PartitionID]*mirror.Status
 	refused     map[string]error // by topic
@@ -283,7 +277,6 @@ func readReport(ctx context.Context, o Options, broker int32, topics []string) r
 	out := report{asked: o.Clock.Now(), statuses: map[image.PartitionID]*mirror.Status{}, refused: map[string]error{}}
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), mirror.StatusKey, config.RegistryURLReport))
-	req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeBroker, "", keySince07))
 	for _, name := range topics {
 		req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeTopic, name, mirror.StatusKey))
 	}
@@ -306,7 +299,6 @@ func (r *report) add(resource kmsg.DescribeConfigsResponseResource) error {
 		return c.Name == config.RegistryURLReport && c.Value != nil && *c.Value != ""
 	})
 	for _, entry := range resource.Configs {
-		r.isSince07 = r.isSince07 || entry.Name == keySince07
 		if entry.Name != mirror.StatusKey || entry.Value == nil {
 			continue
 		}
@@ -332,7 +324,6 @@ func (r *Reader) join(v *View) {
 	for i, b := range v.Brokers {
 		reported := r.latest(b.ID)
 		v.Brokers[i].CanMirror, v.Brokers[i].Err = reported.canMirror, reported.err
-		v.Brokers[i].LetsReadersWait = reported.isSince07
 		v.HasRegistry = v.HasRegistry || reported.hasRegistry
 		if reported.canMirror {
 			r.writers = append(r.writers, b.ID)

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/meaning"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 )
@@ -24,7 +23,6 @@ type fake struct {
 	delay  map[int32]time.Duration
 	unable map[int32]bool
 	behind map[int32]int
-	old    map[int32]bool // runs Weir 0.6
 }
 
 func (f *fake) do(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
@@ -49,10 +47,6 @@ func (f *fake) do(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Res
 			if !unable {
 				out.Configs = append(out.Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: e.Key, Value: e.Value})
 			}
-		}
-		if asked.ResourceName == "" && slices.Contains(asked.ConfigNames, meaning.ReportSuperUser) && !f.old[broker] {
-			row := kmsg.DescribeConfigsResponseResourceConfig{Name: meaning.ReportSuperUser, Value: new("false")}
-			out.Configs = append(out.Configs, row)
 		}
 		resp.Resources = append(resp.Resources, out)
 	}
@@ -113,22 +107,6 @@ func TestBrokersThatCannotMirrorAreNamed(t *testing.T) {
 	if _, err := (&fake{unable: map[int32]bool{1: true, 2: true, 3: true}}).reader().Read(t.Context()); !errors.Is(err, ErrUnsupported) {
 		t.Error(err)
 	}
-}
-
-func TestOldAndSilentBrokersAreToldApart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := &fake{old: map[int32]bool{1: true}, delay: map[int32]time.Duration{2: 10 * time.Minute}}
-		v, err := f.reader().Read(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		want := []Broker{
-			{ID: 1, CanMirror: true}, {ID: 2, Err: errSilent}, {ID: 3, CanMirror: true, LetsReadersWait: true},
-		}
-		if !slices.Equal(v.Brokers, want) {
-			t.Errorf("got %+v, want %+v", v.Brokers, want)
-		}
-	})
 }
 
 func TestReadNeverGoesBack(t *testing.T) {

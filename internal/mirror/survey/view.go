@@ -30,10 +30,7 @@ type View struct {
 type Broker struct {
 	ID        int32
 	CanMirror bool
-	// LetsReadersWait means that a consumer may wait beyond the end of a topic that is being restored.
-	// Otherwise the broker resets it.
-	LetsReadersWait bool
-	Err             error // why it is not known what the broker can do
+	Err       error // why it is not known what the broker can do
 }
 
 // Topic is a topic of the cluster.

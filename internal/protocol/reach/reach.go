@@ -68,7 +68,7 @@ func NewRequest(node int32) *kmsg.DescribeConfigsRequest {
 	}}}
 }
 
-// Read returns the attempts in a response. Apache Kafka and Weir before 0.7 report none.
+// Read returns the attempts in a response. Apache Kafka reports none.
 func Read(res *kmsg.DescribeConfigsResponse) ([]Attempt, error) {
 	var attempts []Attempt
 	for _, r := range res.Resources {

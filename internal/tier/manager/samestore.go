@@ -48,7 +48,7 @@ func newWrongStoreError(missing *tier.Segment) error {
 func (m *Manager) hasTrace(ctx context.Context, copies ...*tier.Segment) (bool, error) {
 	for _, x := range copies {
 		found, err := m.o.Archive.HasLease(ctx, m.clusterName(), x.Broker)
-		if !found && err == nil { // Apache Kafka and earlier releases write no leases
+		if !found && err == nil { // Apache Kafka writes no leases
 			found, err = m.o.Archive.Has(ctx, x)
 		}
 		if found || err != nil {

@@ -36,7 +36,7 @@ type Options struct {
 
 // Run makes a cluster match a Spec. It changes nothing unless every check passes.
 func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) error {
-	printWarnings(s, spec.Warnings)
+	printNotes(s, spec.Warnings)
 	plan, err := makePlan(ctx, s, spec, o)
 	if err != nil {
 		return err
@@ -144,13 +144,14 @@ func printPlan(s *short.Session, plan *manifest.Plan) error {
 			s.Printf("  ! %s\n", risk)
 		}
 	}
-	printWarnings(s, plan.Warnings)
+	printNotes(s, plan.Warnings)
 	return s.PrintData(table)
 }
 
-func printWarnings(s *short.Session, warnings []string) {
-	for _, warning := range warnings {
-		s.Errorf("Warning: %s", warning)
+// printNotes prints what concerns the files or what a run leaves alone, and so needs no consent.
+func printNotes(s *short.Session, notes []string) {
+	for _, note := range notes {
+		s.Errorf("Note: %s", note)
 	}
 }
 

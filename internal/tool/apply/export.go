@@ -41,7 +41,9 @@ func Export(ctx context.Context, s *short.Session, sections []string) error {
 	if err != nil {
 		return err
 	}
-	printWarnings(s, r.omitted)
+	for _, omitted := range r.omitted {
+		s.Warnf("%s", omitted)
+	}
 	_, err = s.Stdout.Write(text)
 	return err
 }

@@ -44,7 +44,7 @@ func ListDrains(ctx context.Context, s *short.Session) error {
 	}
 	warnOfLags(s, c, lags, d.RackRule(), unread)
 	if len(d.Drained) > 0 && len(d.Unable) > 0 {
-		s.Errorf("Warning: these nodes run Apache Kafka or an older Weir, and ignore drains: %s",
+		s.Errorf("Warning: these nodes run Apache Kafka, and ignore drains: %s",
 			cli.Join(d.Unable, ", "))
 	}
 	hidden := d.CheckTopicsVisible(ctx)
@@ -54,13 +54,10 @@ func ListDrains(ctx context.Context, s *short.Session) error {
 	return s.Print(tabulateDrains(s, c, lags, hidden != nil))
 }
 
-// tabulateDrains shows the lag only at a terminal and as data, because scripts read the last column.
 func tabulateDrains(s *short.Session, c *admin.Cluster, lags map[int32]admin.DrainLag, mayMissTopics bool) cli.Table {
-	table := cli.Table{Columns: []string{"broker", "drain", "state", "leaders", "in-sync"}}
+	table := cli.Table{Columns: []string{"broker", "drain", "state", "leaders", "in-sync", "lag", "trend"}}
 	if s.IsData() {
 		table.Columns = append(table.Columns[:4], "inSync", "lag", "trend", "catchUpSeconds")
-	} else if s.Terminal {
-		table.Columns = append(table.Columns, "lag", "trend")
 	}
 	for _, b := range c.Brokers {
 		if b.Drain == "" {
@@ -136,6 +133,9 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 	}
 	if err := showPreview(s, d.Brokers, preview); err != nil {
 		return err
+	}
+	if preview.IsRisky() && d.Drained[id] != drain.Manual {
+		s.Warnf("while broker %d is drained, the cluster may withstand one failure fewer.", id)
 	}
 	if err := s.ConfirmIfWarned(ctx, "drain broker %d", id); err != nil {
 		return err
@@ -278,8 +278,8 @@ func Undrain(ctx context.Context, s *short.Session, id int32) error {
 			s.Reportf("Broker %d would return to service.", id)
 		}
 	}
-	if s.DryRun {
-		return s.EndDryRun()
+	if err := s.ConfirmIfWarned(ctx, "return broker %d to service", id); err != nil {
+		return err
 	}
 	s.AnnounceCluster()
 	// This is sent even without a known drain, because that knowledge may be a moment old.
@@ -295,19 +295,19 @@ func Undrain(ctx context.Context, s *short.Session, id int32) error {
 
 func warnIfUnfit(ctx context.Context, s *short.Session, d *admin.Drainer) {
 	if !isUp(d.Brokers, d.Broker) {
-		s.Errorf("Warning: broker %d is down, so it returns to service only after you start it.", d.Broker)
+		s.Errorf("Note: broker %d is down, so it returns to service only after you start it.", d.Broker)
 		return
 	}
 	slow, err := admin.ReadSlowBrokers(ctx, s.Client, d.Brokers)
 	for _, b := range slow {
 		if b.ID == d.Broker {
-			s.Errorf("Warning: broker %d is still slow, so writes will wait for it again once it is in sync; %s.",
+			s.Warnf("broker %d is still slow, so writes will wait for it again once it is in sync; %s.",
 				b.ID, b.DescribeCause())
 			return
 		}
 	}
 	if err != nil {
-		s.Errorf("Warning: cannot tell whether broker %d is still slow: %v", d.Broker, err)
+		s.Warnf("cannot tell whether broker %d is still slow: %v", d.Broker, err)
 	}
 }
 
@@ -321,6 +321,6 @@ func explainReturn(s *short.Session, d admin.Drains) {
 		s.Hint("to return them once it is in sync, run %s", elect)
 	}
 	if d.Automatic {
-		s.Errorf("Warning: %s is true, so the controller may drain it again if it is still slow.", drain.AutomaticKey)
+		s.Errorf("Note: %s is true, so the controller may drain it again if it is still slow.", drain.AutomaticKey)
 	}
 }

@@ -37,12 +37,14 @@ func TestDrainAndReturn(t *testing.T) {
 	c.Expect(plain, forBroker(9, Undrain), 1, `there is no broker 9`)
 	c.Await(dry, drain, 0, `leads 1 partition, and hands over 1\..* of 3 partitions.*one copy fewer.*Dry run`)
 	c.Expect(shorttest.Answer("no", nil), drain, 1, `Type yes to drain broker 3: .*Nothing was changed`)
+	c.Expect(plain, drain, 1, `one failure fewer.*add --yes`)
 	c.Expect(plain, ListDrains, 0, `^No broker is drained`)
 
-	c.Expect(asJSON, drain, 0, `"handsOver": 1.*"kept": \[\].*Broker 3 is drained, and leads no partition`)
+	confirmed := short.Session{Output: "json", Yes: true}
+	c.Expect(confirmed, drain, 0, `"handsOver": 1.*"kept": \[\].*Broker 3 is drained, and leads no partition`)
 	c.Expect(plain, drain, 0, `If clients cannot reach it, stop it too once weir safe-to-stop agrees`)
 	c.Expect(shorttest.Answer("no", nil), drain, 0, `already drained`)
-	c.Await(plain, ListDrains, 0, `IN-SYNC 3 manual up 0 0$`)
+	c.Await(plain, ListDrains, 0, `IN-SYNC LAG TREND 3 manual up 0 0 0 keeps-up$`)
 	c.Await(asJSON, ListDrains, 0, `"inSync": 0, "lag": 0, "trend": "keeps-up", "catchUpSeconds": null`)
 	direct.Await(plain, Brokers, 0, ` up \d+ 3 - 3 \S+ - up 0 3 manual$`)
 	direct.Await(asJSON, Brokers, 0, `"state": "up", "leaders": 0, "replicas": 3, "drain": "manual"`)

@@ -11,6 +11,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/records/schema"
+	"weir/internal/tool/internal/message"
 	"weir/internal/tool/internal/redact"
 )
 
@@ -143,7 +144,7 @@ func (c coordinator) show(r batch.Record) (key, value string) {
 	if err := m.ReadFrom(r.Value[2:], version); err != nil {
 		return wrong("Could not read record with version %d from value's buffer due to: %v.", version, err)
 	}
-	data := string(m.AppendJSON(nil, version))
+	data := string(message.FormatState(m, version))
 	if group, ok := m.(*records.GroupMetadataValue); ok && group.ProtocolType == "consumer" {
 		data = consumers(data, group)
 	}

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -47,14 +46,6 @@ func TestInteropDumps(t *testing.T) {
 			t.Fatal(err)
 		}
 		said := dressed.ReplaceAllString(trace.ReplaceAllString(errs.String(), ""), "")
-		return printed(t, dir, numberStatuses(out.String()), said, cmd.ProcessState.ExitCode())
+		return printed(t, dir, out.String(), said, cmd.ProcessState.ExitCode())
 	})
-}
-
-// numberStatuses replaces the names of transaction states. Kafka prints names since 4.4, and Weir keeps its released numbers.
-func numberStatuses(dump string) string {
-	for number, name := range []string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"} {
-		dump = strings.ReplaceAll(dump, `"transactionStatus":"`+name+`"`, `"transactionStatus":`+strconv.Itoa(number))
-	}
-	return dump
 }

@@ -90,9 +90,6 @@ func (s *session) runSteps(ctx context.Context, server *serve.Server, o serve.Op
 	if err := s.endMirrors(ctx); err != nil {
 		return err
 	}
-	if err := s.restoreTombstoneRetention(ctx); err != nil {
-		return err
-	}
 	if s.o.isWhole() {
 		err = s.restoreSettings(ctx)
 	} else {

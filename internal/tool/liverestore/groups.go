@@ -195,13 +195,12 @@ func (s *session) commit(ctx context.Context, id string, offsets []backup.Offset
 	return nil
 }
 
-// completePositions sets the positions that topics of an earlier restore still lack, or previews that.
-func (s *session) completePositions(ctx context.Context) error {
+// previewPositions returns the positions that topics of an earlier restore still lack, and can get.
+func (s *session) previewPositions(ctx context.Context) (settable []backup.Group, _ error) {
 	states, err := s.compareGroups(ctx, s.plan.Groups)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var settable []backup.Group
 	for i, g := range states {
 		states[i].passed = nil // its consumers have read on since
 		if g.isSettable() {
@@ -209,12 +208,7 @@ func (s *session) completePositions(ctx context.Context) error {
 		}
 	}
 	s.printGroups(states)
-	if !s.o.Execute {
-		return nil
-	}
-	states, err = s.setPositions(ctx, settable)
-	s.reportGroups(states)
-	return err
+	return settable, nil
 }
 
 // reportGroups says what setPositions has left undone.
@@ -233,21 +227,21 @@ func (s *session) printGroups(groups []groupState) {
 	for _, g := range groups {
 		switch {
 		case g.err != nil:
-			s.Printf("Warning: the positions of group %q cannot be read: %v\n", g.ID, g.err)
+			s.Warnf("the positions of group %q cannot be read: %v", g.ID, g.err)
 		case len(g.missing) > 0 && g.hasMembers && s.plan != nil && s.plan.IsBeside():
 			if !slices.Contains(s.leftRunning, g.ID) {
 				s.leftRunning = append(s.leftRunning, g.ID)
 				running = append(running, strconv.Quote(g.ID))
 			}
 		case len(g.missing) > 0 && g.hasMembers:
-			s.Printf("Warning: group %q has members, so its positions cannot be set (%s). Stop them before they read "+
-				"these partitions, and repeat this command.\n", g.ID, formatOffsets(g.missing))
+			s.Warnf("group %q has members, so its positions cannot be set (%s). Stop them before they read "+
+				"these partitions, and repeat this command.", g.ID, formatOffsets(g.missing))
 		case len(g.missing) > 0:
 			settable = append(settable, strconv.Quote(g.ID))
 		}
 		if len(g.passed) > 0 {
-			s.Printf("Warning: group %q keeps positions of its own, which are beyond the point's (%s). "+
-				"If it has skipped records, move it back with weir group seek.\n", g.ID, formatOffsets(g.passed))
+			s.Warnf("group %q keeps positions of its own, which are beyond the point's (%s). "+
+				"If it has skipped records, move it back with weir group seek.", g.ID, formatOffsets(g.passed))
 		}
 	}
 	if len(running) > 0 {

@@ -1,7 +1,6 @@
 package liverestore
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/backup"
 	"weir/internal/metadata/hold"
 	"weir/internal/protocol/uuid"
@@ -58,14 +58,11 @@ func (s *session) readHolds(ctx context.Context) (held []heldTopic, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("the cluster's configs cannot be read: %w", err)
 	}
-	s.legacyHolds, err = s.readLegacyHolds(ctx)
-	if err != nil {
+	if err := s.refuseHoldGroups(ctx); err != nil {
 		return nil, err
 	}
 	for _, t := range s.view.Topics {
 		h := s.holds[t.ID]
-		h.Retention = cmp.Or(h.Retention, s.legacyHolds[t.ID].Retention)
-		h.Starts = slices.Concat(h.Starts, s.legacyHolds[t.ID].Starts)
 		switch {
 		case t.Name == "", !s.isChosen(&t), !h.KeepsRecords() && len(h.Starts) == 0:
 		case !t.Mirror.Writable():
@@ -77,14 +74,30 @@ func (s *session) readHolds(ctx context.Context) (held []heldTopic, err error) {
 	return held, nil
 }
 
+// refuseHoldGroups keeps --finish from overlooking the holds that Weir 0.5 has stored as offsets of groups.
+func (s *session) refuseHoldGroups(ctx context.Context) error {
+	listed, err := group.List(ctx, s.client, group.Filter{})
+	if err != nil {
+		return fmt.Errorf("the groups cannot be listed: %w", err)
+	}
+	for _, l := range slices.DeleteFunc(listed, func(l group.Listed) bool { return !hold.IsLegacyGroup(l.ID) }) {
+		commits, err := group.Committed(ctx, s.client, l.ID)
+		if err != nil {
+			return fmt.Errorf("group %q cannot be read: %w", l.ID, err)
+		}
+		for _, p := range group.Sorted(commits) {
+			if t := s.view.Topic(p.Topic); t != nil && s.isChosen(t) {
+				err := fmt.Errorf("group %q holds an unfinished restore of %s by Weir 0.5", l.ID, t.Name)
+				return withHint(err, "run this command with Weir 0.8, or set the retention and delete that group")
+			}
+		}
+	}
+	return nil
+}
+
 // releaseRecords deletes a topic's hold on its retention and its tombstones.
 func (s *session) releaseRecords(ctx context.Context, topic string) error {
 	id := s.view.Topic(topic).ID
-	if s.legacyHolds[id].Retention != nil {
-		if err := s.deleteLegacyHold(ctx, hold.LegacyGroup, client.Partition{Topic: topic}); err != nil {
-			return err
-		}
-	}
 	done := s.holds[id]
 	done.Starts = nil
 	return s.alterHolds(ctx, listDeletions(id, done))
@@ -96,13 +109,7 @@ func (s *session) releaseStarts(ctx context.Context, g backup.Group) error {
 	for _, o := range g.Offsets {
 		id := s.view.Topic(o.Topic).ID
 		start := hold.Start{Group: g.ID, Partition: o.Partition, Offset: o.Offset}
-		if slices.Contains(s.holds[id].Starts, start) {
-			edits = append(edits, listDeletions(id, hold.Hold{Starts: []hold.Start{start}})...)
-			continue
-		}
-		if err := s.deleteLegacyHold(ctx, hold.LegacySharePrefix+g.ID, partitionOf(o)); err != nil {
-			return err
-		}
+		edits = append(edits, listDeletions(id, hold.Hold{Starts: []hold.Start{start}})...)
 	}
 	return s.alterHolds(ctx, edits)
 }

@@ -13,7 +13,6 @@
 //	running.go   the groups that have members
 //	settings.go  settings, protections, quotas and ACLs
 //	holds.go     stores and reads the work for --finish
-//	legacy.go    what brokers and restores of older releases need
 //	finish.go    --finish, and what it does for share groups
 //	retention.go gives topics their retention back
 package liverestore
@@ -38,6 +37,7 @@ import (
 	"weir/internal/metadata/hold"
 	"weir/internal/mirror/survey"
 	"weir/internal/registry"
+	"weir/internal/tool/internal/short"
 )
 
 const (
@@ -64,7 +64,7 @@ type Options struct {
 	BytesPerSecond    float64
 	ExcludeGroups     []string
 
-	NoGroups, TightSpace, AllowGaps, Force, Finish, Execute bool
+	NoGroups, TightSpace, AllowGaps, Force, Finish, Execute, Yes bool
 }
 
 // isWhole reports whether the command is about the whole cluster.
@@ -88,7 +88,7 @@ func (o Options) check() error {
 
 // session is one run of the command.
 type session struct {
-	*cli.Env
+	*short.Session
 	o          Options
 	repository *backup.Repository
 	client     *client.Client
@@ -107,10 +107,8 @@ type session struct {
 	wantsAllSchemas bool
 	// oldSchemas are the point's, if some of them are to be added to the cluster's.
 	oldSchemas *registry.State
-	// holds and legacyHolds are what --finish has found.
-	holds, legacyHolds hold.Set
-	// letsReadersWait is set once the brokers have passed checkBrokers, so that a later outage does not undo that.
-	letsReadersWait bool
+	// holds are what --finish has found.
+	holds hold.Set
 	// leftRunning has the running groups that were named for a copy beside the original.
 	leftRunning []string
 	// refused has what the cluster did not accept, and what is not worth keeping the topics from their applications.
@@ -127,7 +125,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		return err
 	}
 	defer c.Close()
-	s := &session{Env: e, o: o, client: c, link: nameLink(o)}
+	s := &session{Session: &short.Session{Env: e, Yes: o.Yes}, o: o, client: c, link: nameLink(o)}
 	s.reader = admin.MirrorReader(c, reportWait)
 	if o.Finish {
 		err = s.finish(ctx)
@@ -156,7 +154,7 @@ func adviseOnRights(err error, refused ...error) error {
 func (s *session) readCluster(ctx context.Context) (err error) {
 	s.view, err = s.reader.Read(ctx)
 	if errors.Is(err, survey.ErrUnsupported) || (err == nil && len(s.view.Unable()) > 0) {
-		return withHint(errors.New("this cluster has brokers of Apache Kafka or of an older Weir, "+
+		return withHint(errors.New("this cluster has brokers of Apache Kafka, "+
 			"which cannot take records at their old offsets while they run"),
 			"restore a new cluster before its first start: weir restore --from URL -c server.properties")
 	}

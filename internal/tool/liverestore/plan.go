@@ -13,6 +13,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
+	"weir/internal/backup"
 	"weir/internal/backup/restoreplan"
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
@@ -98,6 +99,9 @@ func (s *session) restore(ctx context.Context) (err error) {
 	if len(obstacles) > 0 {
 		return cli.Failf("nothing was changed, because %v", errors.Join(obstacles...))
 	}
+	if err := s.ConfirmIfWarned(ctx, "restore"); err != nil {
+		return err
+	}
 	return s.execute(ctx)
 }
 
@@ -105,19 +109,38 @@ func (s *session) restore(ctx context.Context) (err error) {
 func (s *session) repeat(ctx context.Context) error {
 	s.Printf("These topics were restored from point %d before, so no records are copied, and any gaps remain. "+
 		"For another copy or point, give --as a new name.\n", s.point.Number)
-	if !s.o.Execute {
-		s.Println("This is a preview. With --execute, groups get the positions that they lack.")
-	} else if err := s.retry(ctx, func() error { return s.storeHolds(ctx) }); err != nil {
+	settable, err := s.previewPositions(ctx)
+	if err != nil {
 		return err
 	}
-	if err := s.completePositions(ctx); err != nil || s.o.isWhole() {
-		return err
+	if !s.o.isWhole() {
+		s.reportSchemas(ctx)
 	}
-	s.reportSchemas(ctx)
 	if s.o.Execute {
-		s.restoreSchemas(ctx)
+		err = s.complete(ctx, settable)
+	} else {
+		s.Println("This is a preview. With --execute, groups get the positions that they lack.")
+	}
+	if err != nil || s.o.isWhole() {
+		return err
 	}
 	return s.checkUntrimmed(ctx)
+}
+
+// complete adds to the topics of an earlier restore the holds, positions and schemas that they lack.
+func (s *session) complete(ctx context.Context, groups []backup.Group) error {
+	if err := s.ConfirmIfWarned(ctx, "complete the restore"); err != nil {
+		return err
+	}
+	if err := s.retry(ctx, func() error { return s.storeHolds(ctx) }); err != nil {
+		return err
+	}
+	states, err := s.setPositions(ctx, groups)
+	s.reportGroups(states)
+	if err == nil {
+		s.restoreSchemas(ctx)
+	}
+	return err
 }
 
 // checkUntrimmed keeps a command from counting an earlier copy as restored although its records are gone.
@@ -299,7 +322,7 @@ func (s *session) preview(ctx context.Context) (obstacles []error, _ error) {
 	if err := s.plan.WarnOfExpiry(ctx, s.history, time.Now(), s.view.ClusterID); err != nil {
 		return nil, err
 	}
-	if err := backupcli.PrintPlan(s.Env, s.repository, s.plan); err != nil {
+	if err := backupcli.PrintPlan(s.Session, s.repository, s.plan); err != nil {
 		return nil, err
 	}
 	if !s.o.Execute {

@@ -35,24 +35,8 @@ func nameSource(p backup.Summary, until restoreplan.Until) string {
 	if until.Time.IsZero() {
 		return name
 	}
-	name = fmt.Sprintf("%s-until-%d", name, until.Time.UnixMilli())
-	if until.IsLegacy() {
-		return name
-	}
-	return fmt.Sprintf("%s%s%d", name, backup.SourceFirst, until.ListPoints(p.Number)[0])
-}
-
-// chooseUntil keeps to the way of Weir 0.6, if that has begun or finished the same restore.
-func (s *session) chooseUntil(p backup.Summary) restoreplan.Until {
-	sources := s.listRestoredSources()
-	if link := s.view.State.Link(s.link); link != nil {
-		sources = []string{link.SourceClusterID}
-	}
-	legacy := s.until.AsLegacy(p.Number)
-	if slices.Contains(sources, nameSource(p, legacy)) {
-		return legacy
-	}
-	return s.until
+	first := until.ListPoints(p.Number)[0]
+	return fmt.Sprintf("%s-until-%d%s%d", name, until.Time.UnixMilli(), backup.SourceFirst, first)
 }
 
 // isRestored reports whether a restore has created a topic.
@@ -123,9 +107,8 @@ func (s *session) choosePoint(ctx context.Context) (err error) {
 // usePoint restores a point, or with --until the state that the points up to it show.
 func (s *session) usePoint(ctx context.Context, p *backup.Point) (err error) {
 	chosen := restoreplan.Choice{Topics: s.o.Topics, Exclude: s.o.Exclude, AllowGaps: s.o.AllowGaps}
-	until := s.chooseUntil(p.Summary)
-	s.source = nameSource(p.Summary, until)
-	s.past, err = until.Rewind(ctx, s.repository, p, chosen)
+	s.source = nameSource(p.Summary, s.until)
+	s.past, err = s.until.Rewind(ctx, s.repository, p, chosen)
 	if err != nil {
 		return err
 	}
@@ -138,7 +121,7 @@ func (s *session) warnOfEmptied() {
 	for _, name := range s.o.Topics {
 		t := findTopic(s.point, name)
 		if t.CountBytes() == 0 && slices.ContainsFunc(t.Logs, func(l backup.Log) bool { return l.Start > 0 }) {
-			s.Printf("Warning: all records of %s were deleted before point %d; --at chooses an earlier one.\n",
+			s.Warnf("all records of %s were deleted before point %d; --at chooses an earlier one.",
 				t.Name, s.point.Number)
 		}
 	}
@@ -155,7 +138,7 @@ func (s *session) resumePoint(ctx context.Context, source string) error {
 		choice = backupcli.Choice{Number: number}
 	}
 	p, err := choice.Read(ctx, s.repository, s.history, time.Now())
-	if err == nil && nameSource(p.Summary, s.chooseUntil(p.Summary)) != source {
+	if err == nil && nameSource(p.Summary, s.until) != source {
 		err = errors.New("this command names another point or backup, or another --until, or cuts elsewhere")
 	}
 	if err != nil {
@@ -206,7 +189,7 @@ func (s *session) findRestoredPoint(ctx context.Context) (*backup.Point, error) 
 	case err != nil:
 		return nil, withHint(fmt.Errorf("an earlier restore used point %d, which cannot be read: %w", number, err),
 			"choose another with --point, or "+anotherCopyHint)
-	case nameSource(p.Summary, s.chooseUntil(p.Summary)) != newest || !hasTopics(p, s.o.Topics):
+	case nameSource(p.Summary, s.until) != newest || !hasTopics(p, s.o.Topics):
 		return nil, nil
 	}
 	return p, nil

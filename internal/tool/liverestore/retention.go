@@ -41,6 +41,9 @@ func (s *session) restoreRetentions(ctx context.Context, held []heldTopic) error
 		s.Printf("\nThis is a preview, and nothing was changed. Add --execute to finish the restore.\n")
 		return nil
 	}
+	if err := s.ConfirmIfWarned(ctx, "finish the restore"); err != nil {
+		return err
+	}
 	finished := 0
 	for _, r := range changes {
 		err := s.setRetention(ctx, r)
@@ -119,7 +122,7 @@ func (s *session) previewRetentions(ctx context.Context, changes []retention) er
 		s.Printf("Topic %s gets retention.ms=%d and retention.bytes=%d.\n",
 			r.topic, r.limits.Age.Value, r.limits.Size.Value)
 		if err := s.client.CheckAlter(ctx, client.TopicResource(r.topic), r.edits...); err != nil {
-			s.Printf("Warning: the cluster does not accept that now: %v\n", err)
+			s.Warnf("the cluster does not accept that now: %v", err)
 		}
 		offsets, err := s.findKept(ctx, r)
 		if err != nil {
@@ -142,7 +145,7 @@ func (s *session) previewRetentions(ctx context.Context, changes []retention) er
 
 func (s *session) warnOfLoss(g *group.Status, kept group.Offsets) {
 	if loss := g.PredictLoss(kept); loss.Deleted > 0 {
-		s.Printf("Warning: group %q could lose up to %s in %s.\n",
+		s.Warnf("group %q could lose up to %s in %s.",
 			g.ID, short.Count(loss.Deleted+loss.Skipped, "unread record"), cli.Some(loss.Partitions))
 	}
 }

@@ -50,24 +50,16 @@ func quoteGroups(groups []groupState) string {
 
 // checkStopped refuses the groups whose members may reach a topic before its positions do.
 func (s *session) checkStopped(ctx context.Context, groups []groupState) error {
-	var brokersErr error
-	if len(s.listRunningConsumers(groups)) > 0 {
-		brokersErr = s.checkBrokers(ctx)
-	}
-	readers := s.listReaders(ctx, groups, brokersErr != nil)
+	readers := s.listReaders(ctx, groups)
 	if len(readers) == 0 {
 		return nil
 	}
-	refusal := fmt.Errorf("these groups are running, and could skip the restored records: %s; %s",
+	return fmt.Errorf("these groups are running, and could skip the restored records: %s; %s",
 		quoteGroups(readers), stopAdvice)
-	if brokersErr != nil {
-		return fmt.Errorf("%w; groups count whatever they subscribe to, because %w", refusal, brokersErr)
-	}
-	return refusal
 }
 
 // listReaders returns the running groups that may subscribe to a topic in which they lack positions.
-func (s *session) listReaders(ctx context.Context, groups []groupState, mayBeReset bool) []groupState {
+func (s *session) listReaders(ctx context.Context, groups []groupState) []groupState {
 	running := s.listRunning(groups)
 	if len(running) == 0 {
 		return nil
@@ -79,7 +71,7 @@ func (s *session) listReaders(ctx context.Context, groups []groupState, mayBeRes
 	described := group.Survey(ctx, s.client, listed, readTimeout)
 	return slices.DeleteFunc(running, func(g groupState) bool {
 		return !slices.ContainsFunc(g.missing, func(o backup.Offset) bool {
-			return mayRead(described[g.ID], g.Share || mayBeReset, o.Topic, s.isRenamed(o.Topic))
+			return mayRead(described[g.ID], g.Share, o.Topic, s.isRenamed(o.Topic))
 		})
 	})
 }

@@ -72,22 +72,22 @@ func (s *session) previewSchemas(ctx context.Context) error {
 	}
 	missing, different := restoreplan.CompareSchemas(old, after)
 	if len(missing) > 0 {
-		s.Printf("Warning: this cluster lacks the point's schemas with the ids %s. "+
-			"Records that use them cannot be decoded.\n", cli.Some(missing))
+		s.Warnf("this cluster lacks the point's schemas with the ids %s. "+
+			"Records that use them cannot be decoded.", cli.Some(missing))
 	}
 	if len(missing) > 0 && !s.wantsAllSchemas {
 		s.Printf("A restore with --topic %s adds the missing schemas of all subjects.\n", registry.Topic)
 	}
 	if len(different) > 0 {
-		s.Printf("Warning: this cluster has other schemas than the point under the ids %s. "+
-			"Records that use them would be decoded wrongly.\n", cli.Some(different))
+		s.Warnf("this cluster has other schemas than the point under the ids %s. "+
+			"Records that use them would be decoded wrongly.", cli.Some(different))
 	}
 	return nil
 }
 
 func (s *session) reportSchemas(ctx context.Context) {
 	if err := s.previewSchemas(ctx); err != nil { // the records may use none of them
-		s.Printf("Warning: it is not known whether this cluster has the point's schemas: %v\n", err)
+		s.Warnf("it is not known whether this cluster has the point's schemas: %v", err)
 	}
 }
 
@@ -111,6 +111,9 @@ func (s *session) completeSchemas(ctx context.Context) error {
 	case !s.o.Execute:
 		s.Println("This is a preview, and nothing was changed. Add --execute to restore.")
 	default:
+		if err := s.ConfirmIfWarned(ctx, "add the schemas"); err != nil {
+			return err
+		}
 		return s.addSchemas(ctx)
 	}
 	return nil

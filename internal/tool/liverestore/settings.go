@@ -30,15 +30,15 @@ func (s *session) previewSettings(ctx context.Context) error {
 		users = append(users, strconv.Quote(u.Name))
 	}
 	if len(users) > 0 {
-		s.Printf("Warning: a running cluster cannot take stored passwords. Create these users again, "+
-			"or restore offline with -c: %s.\n", strings.Join(short.Unique(users), ", "))
+		s.Warnf("a running cluster cannot take stored passwords. Create these users again, "+
+			"or restore offline with -c: %s.", strings.Join(short.Unique(users), ", "))
 	}
 	if len(p.ACLs) == 0 {
 		return nil
 	}
 	_, err := admin.AllACLs(ctx, s.client)
 	if errors.Is(err, kerr.SecurityDisabled) {
-		s.Println("Warning: this cluster has no authorizer, so the ACLs are left out, and every client has all rights.")
+		s.Warnf("this cluster has no authorizer, so the ACLs are left out, and every client has all rights.")
 		p.ACLs = nil
 		return nil
 	}

@@ -138,7 +138,7 @@ func (c *copyState) add(t survey.Topic, p survey.Partition, l backup.Log) error 
 		c.unreachable = problem.Cause == mirror.Unreachable || problem.Cause == mirror.TLSFailed
 	}
 	switch {
-	case status == nil, isTooLate(p):
+	case status == nil:
 	case status.Stop.Cause != "":
 		return fmt.Errorf("the copy of %s-%d has stopped: %s", t.Name, p.ID, status.Stop.Message)
 	case status.Start > l.Start || status.End > l.RestoredEnd():
@@ -205,9 +205,6 @@ func (s *session) awaitRecords(ctx context.Context, server *serve.Server) error 
 		c, err := s.measureCopy()
 		if err != nil || c.incomplete == 0 {
 			return true, err
-		}
-		if err := s.acceptHoles(ctx); isRefusal(err) { // the next view repeats any other failure
-			return false, err
 		}
 		s.watchDisks(ctx, &watch, server, c.partitions)
 		if c.unreachable && server.IsReading() { // fetches time out while the store is retried

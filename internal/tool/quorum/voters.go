@@ -38,7 +38,7 @@ func remove(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) erro
 	}
 	return func(ctx context.Context, e *cli.Env, c *client.Client) error {
 		if p.Has("dry-run") {
-			e.Printf("DRY RUN of removing  KRaft controller %d with directory id %s\n", id, dir)
+			e.Printf("DRY RUN of removing KRaft controller %d with directory id %s\n", id, dir)
 			if p.Has("unregister") {
 				e.Printf("DRY RUN of unregistering KRaft controller %d\n", id)
 			}
@@ -54,7 +54,7 @@ func remove(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) erro
 		if err := c.Change(ctx, "removeRaftVoter", req, isVoter); err != nil {
 			return err
 		}
-		e.Printf("Removed  KRaft controller %d with directory id %s\n", id, dir)
+		e.Printf("Removed KRaft controller %d with directory id %s\n", id, dir)
 		if !p.Has("unregister") {
 			return nil
 		}

@@ -12,6 +12,7 @@ import (
 	"weir/internal/backup/restoreplan"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/backupcli"
+	"weir/internal/tool/internal/short"
 )
 
 // Backup holds the flags that only a restore from a backup has.
@@ -26,6 +27,7 @@ type Backup struct {
 	// File and HasOverrides say how the node's configuration was given, for the command that the preview prints.
 	File         string
 	HasOverrides bool
+	Yes          bool // accept the warnings
 }
 
 // RunBackup shows what a point of a backup holds and, with Options.Execute, writes this node's part of it.
@@ -34,7 +36,7 @@ func RunBackup(ctx context.Context, e *cli.Env, o Options, b Backup) error {
 	if err != nil {
 		return err
 	}
-	r := &rebuild{Options: o, flags: b, env: e, repository: repository}
+	r := &rebuild{Options: o, flags: b, env: &short.Session{Env: e, Yes: b.Yes}, repository: repository}
 	return r.run(ctx)
 }
 
@@ -43,7 +45,7 @@ type rebuild struct {
 	Options
 	pointPlan
 	flags      Backup
-	env        *cli.Env
+	env        *short.Session
 	repository *backup.Repository
 	isAlone    bool // this node is the whole cluster
 }
@@ -53,7 +55,7 @@ func (r *rebuild) run(ctx context.Context) error {
 		if err := r.prepare(ctx, 0); err != nil {
 			return err
 		}
-		if err := backupcli.PrintMissing(ctx, r.env, r.repository, r.content); err != nil {
+		if err := backupcli.PrintMissing(ctx, r.env.Env, r.repository, r.content); err != nil {
 			return err
 		}
 		if err := r.checkSpace(); err != nil {
@@ -79,6 +81,9 @@ func (r *rebuild) run(ctx context.Context) error {
 	}
 	if err := r.checkSpace(); err != nil {
 		return cli.Failf("nothing was changed, because %v", err)
+	}
+	if err := r.env.ConfirmIfWarned(ctx, "restore this node"); err != nil {
+		return err
 	}
 	if err := r.surveyGaps(ctx); err != nil {
 		return err

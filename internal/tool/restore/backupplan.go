@@ -155,7 +155,8 @@ func (r *rebuild) planTopics(past *restoreplan.Past, sources []*backup.Topic) er
 		}
 	}
 	if len(r.point.ACLs) > 0 && !r.Static.Authorizer() {
-		r.notef("Warning: without authorizer.class.name, this node ignores the ACLs and lets every client do anything.")
+		r.content.Warnings = append(r.content.Warnings,
+			"without authorizer.class.name, this node ignores the ACLs and lets every client do anything.")
 	}
 	return r.planGroups()
 }

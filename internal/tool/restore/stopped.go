@@ -21,7 +21,7 @@ const (
 // checkStopped looks for signs that a running cluster uses the chosen topics.
 func (p *plan) checkStopped(ctx context.Context, e *cli.Env, o Options, listed []archive.Listed) error {
 	if !o.Force {
-		err := checkUploadAge(o, p.lastUpload) // Apache Kafka and older releases write no leases
+		err := checkUploadAge(o, p.lastUpload) // Apache Kafka writes no leases
 		if err == nil {
 			err = p.awaitLeases(ctx, e, o)
 		}

@@ -139,11 +139,12 @@ func assignment(prefix string, a kmsg.StreamsAssignment) string {
 func state(ctx context.Context, c *client.Client, app *application) (groupcli.View, error) {
 	v := groupcli.View{
 		Columns: []groupcli.Column{
-			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "STATE", Width: 25}, {Title: "GROUP-EPOCH", Width: 15},
-			{Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "#MEMBERS"}, {Title: "ASSIGNOR"},
+			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "ASSIGNOR", Width: 15},
+			{Title: "STATE", Width: 25}, {Title: "GROUP-EPOCH", Width: 15},
+			{Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "#MEMBERS"},
 		},
 		Verbose: []string{"GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"},
-		Data:    cli.Table{Columns: []string{"group", "coordinator", "state", "groupEpoch", "assignmentEpoch", "members", "assignor"}},
+		Data:    cli.Table{Columns: []string{"group", "coordinator", "assignor", "state", "groupEpoch", "assignmentEpoch", "members"}},
 	}
 	at, err := group.Coordinators(ctx, c, []string{app.Group})
 	if err != nil {
@@ -154,7 +155,7 @@ func state(ctx context.Context, c *client.Client, app *application) (groupcli.Vi
 	if app.AssignorName != nil {
 		assignor = *app.AssignorName
 	}
-	v.Add(app.Group, fmt.Sprintf("%s:%d (%d)", node.Host, node.Port, node.ID), app.State, app.Epoch, app.AssignmentEpoch, len(app.Members), assignor)
-	v.Drop("ASSIGNOR") // Kafka 4.4 inserts this column, which would break scripts that count columns
+	coordinator := fmt.Sprintf("%s:%d (%d)", node.Host, node.Port, node.ID)
+	v.Add(app.Group, coordinator, assignor, app.State, app.Epoch, app.AssignmentEpoch, len(app.Members))
 	return v, nil
 }

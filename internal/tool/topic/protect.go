@@ -42,6 +42,9 @@ func Protect(ctx context.Context, s *short.Session, names, prefixes []string) er
 	if s.DryRun {
 		return previewProtections(ctx, s, wanted, ending)
 	}
+	if err := s.ConfirmIfWarned(ctx, "protect the topics"); err != nil {
+		return err
+	}
 	if err := admin.AddProtections(ctx, s.Client, wanted, ending); err != nil {
 		return err
 	}
@@ -91,7 +94,7 @@ func awaitFloors(ctx context.Context, s *short.Session, wanted []policy.Protecti
 		}
 		clock.Sleep(ctx, clock.System{}, interval)
 	}
-	s.Errorf("Warning: the retention of some topics may still follow their brokers' defaults; weir doctor names them.")
+	s.Errorf("Note: the retention of some topics may still follow their brokers' defaults; weir doctor names them.")
 }
 
 // reportCovered shows a misspelled prefix, which cannot be refused because it may be meant for future topics.
@@ -106,13 +109,13 @@ func reportCovered(ctx context.Context, s *short.Session, prefix string) {
 		switch name := *t.Topic; {
 		case !strings.HasPrefix(name, prefix):
 		case config.HoldsState(name):
-			s.Errorf("Warning: no prefix covers the internal topic %s; protect it by name.", name)
+			s.Errorf("Note: no prefix covers the internal topic %s; protect it by name.", name)
 		default:
 			covered = append(covered, name)
 		}
 	}
 	if len(covered) == 0 {
-		s.Errorf("Warning: the prefix %q covers no topic that you can see. Check its spelling.", prefix)
+		s.Errorf("Note: the prefix %q covers no topic that you can see. Check its spelling.", prefix)
 		return
 	}
 	s.Reportf("It covers %s now: %s.", short.Count(len(covered), "topic"), cli.Some(covered))
@@ -131,19 +134,16 @@ func ListProtections(ctx context.Context, s *short.Session) error {
 		return failUnsupported()
 	}
 	warnOfNonEnforcing(s, current)
-	if len(current.Exempt) > 0 { // scripts take every row for a protection
-		s.Errorf("These topics are exempt from the prefixes: %s", strings.Join(current.Exempt, ", "))
-	}
-	return s.Print(tabulateProtections(current.Protections))
+	return s.Print(tabulateProtections(current.Protections, current.Exempt...))
 }
 
 func failUnsupported() error {
-	return cli.Failf("the brokers run Apache Kafka or an older Weir, which cannot protect topics")
+	return cli.Failf("the brokers run Apache Kafka, which cannot protect topics")
 }
 
 func warnOfNonEnforcing(s *short.Session, p admin.Policy) {
 	if len(p.NonEnforcing) > 0 {
-		s.Errorf("Warning: these nodes ignore protections until they are upgraded: %s", cli.Join(p.NonEnforcing, ", "))
+		s.Warnf("these nodes run Apache Kafka, and ignore protections: %s", cli.Join(p.NonEnforcing, ", "))
 	}
 }
 
@@ -177,7 +177,7 @@ func nameProtection(p policy.Protection) string {
 	return "topic " + p.Name
 }
 
-func tabulateProtections(protections []policy.Protection) cli.Table {
+func tabulateProtections(protections []policy.Protection, exempt ...string) cli.Table {
 	table := cli.Table{Columns: []string{"type", "name"}}
 	for _, p := range protections {
 		if p.IsPrefix {
@@ -185,6 +185,9 @@ func tabulateProtections(protections []policy.Protection) cli.Table {
 		} else {
 			table.Add("topic", p.Name)
 		}
+	}
+	for _, topic := range exempt {
+		table.Add("exempt", topic)
 	}
 	return table
 }

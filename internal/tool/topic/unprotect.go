@@ -3,10 +3,9 @@ package topic
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
@@ -15,8 +14,8 @@ import (
 	"weir/internal/tool/internal/short"
 )
 
-// Unprotect removes protections, and with --yes exempts the named topics from the remaining prefixes.
-// It succeeds for protections that do not exist, and says which others still apply.
+// Unprotect removes protections, and exempts the named topics from the remaining prefixes.
+// It succeeds for protections that do not exist, but fails if a named topic stays protected.
 func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) error {
 	wanted, err := parseProtections(names, prefixes)
 	if err != nil {
@@ -36,26 +35,51 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 	if err != nil {
 		return err
 	}
+	var exempted []string
 	for _, t := range exempt {
-		s.Errorf("With --yes, this exempts topic %s from the protected prefixes.", t.Name)
-		after.Exempt = append(after.Exempt, t.Name)
+		s.Warnf("a prefix protects topic %s. This exempts it, so that it can be deleted.", t.Name)
+		exempted = append(exempted, t.Name)
 	}
+	after.Exempt = slices.Concat(after.Exempt, exempted)
 	risks := judgeLifting(s.NewJudge(ctx), wanted, after, isHidden)
 	if err := s.ConfirmRisks(ctx, risks, "lift the protection"); err != nil {
 		return err
 	}
-	err = admin.LiftProtections(ctx, s.Client, wanted, exempt)
-	if len(exempt) > 0 && errors.Is(err, kerr.InvalidConfig) {
-		return cli.Failf("the controller cannot exempt topics; upgrade it, or lift the protection with --prefix")
-	}
-	if err != nil {
+	if err := admin.LiftProtections(ctx, s.Client, wanted, exempt); err != nil {
 		return err
 	}
 	current.Exempt = after.Exempt
 	for _, p := range wanted {
 		reportLifted(s, current, wanted, p)
 	}
-	return s.PrintData(tabulateProtections(wanted))
+	wasAbsent := func(p policy.Protection) bool { return current.Supported && !slices.Contains(current.Protections, p) }
+	if err := s.PrintData(tabulateProtections(slices.DeleteFunc(wanted, wasAbsent), exempted...)); err != nil {
+		return err
+	}
+	return checkUnprotected(ctx, s, short.Unique(names))
+}
+
+// checkUnprotected finds what the policy does not show: a prefix that this client cannot read, or the registry's guard.
+func checkUnprotected(ctx context.Context, s *short.Session, names []string) (err error) {
+	if len(names) == 0 {
+		return nil
+	}
+	short.Await(ctx, func() bool {
+		// A topic that is missing or hidden is left out.
+		configs, unread := s.Client.TopicConfigs(ctx, client.AnyNode, names, policy.TopicKey)
+		if configs == nil {
+			err = cli.Wrap("the protections were removed, but the topics could not be checked: ", unread)
+			return true
+		}
+		err = nil
+		for _, name := range names {
+			if reason := configs[name][policy.TopicKey]; reason != "" {
+				err = errors.Join(err, fmt.Errorf("topic %s stays protected: %s", name, reason))
+			}
+		}
+		return err == nil
+	})
+	return err
 }
 
 // judgeLifting returns the risks of topics that fall back to their brokers' defaults.
@@ -83,15 +107,10 @@ func planExemptions(ctx context.Context, s *short.Session, after admin.Policy, n
 		if !after.Protects(name) {
 			continue
 		}
-		// A script that replaces names with a prefix must neither fail nor meet a question, even on a terminal.
-		if !s.Yes && !s.DryRun {
-			s.Hint("%s stays protected; to exempt it from its prefix, repeat the command with --yes", name)
-			continue
-		}
 		t, err := admin.DescribeTopic(ctx, s.Client, name)
 		switch {
 		case errors.Is(err, admin.ErrNoTopic):
-			s.Errorf("Warning: there is no topic %s to exempt.", name)
+			s.Errorf("Note: there is no topic %s to exempt.", name)
 		case err != nil:
 			return nil, err
 		default:
@@ -116,7 +135,7 @@ func reportLifted(s *short.Session, current admin.Policy, lifted []policy.Protec
 	for _, other := range current.Protections {
 		overlaps := other.CoversByPrefix(p.Name) || p.CoversByPrefix(other.Name)
 		if overlaps && !slices.Contains(lifted, other) {
-			s.Errorf("Warning: the protection of %s remains.", nameProtection(other))
+			s.Errorf("Note: the protection of %s remains.", nameProtection(other))
 		}
 	}
 }

@@ -105,16 +105,34 @@ func (r *Rig) entry() *testnode.Node {
 // Run runs a shell line that must succeed, and returns its output. $S holds the flags that reach the cluster.
 func (r *Rig) Run(line string) string {
 	r.t.Helper()
+	out, err := r.try(line)
+	if err != nil {
+		r.t.Fatalf("%s: %v\n%s", line, err, out)
+	}
+	return out
+}
+
+// runFix is Run for a person who pastes a command, and answers yes if it asks.
+func (r *Rig) runFix(command string) string {
+	r.t.Helper()
+	out, err := r.try(command)
+	switch {
+	case err != nil && strings.Contains(out, "no terminal to ask on"):
+		return r.Run(command + " --yes")
+	case err != nil:
+		r.t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+	return out
+}
+
+func (r *Rig) try(line string) (string, error) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), testnode.ToolLimit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", line)
 	cmd.Dir, cmd.WaitDelay = r.Dir, time.Second
 	cmd.Env = append(os.Environ(), "PATH="+r.Dir+":"+os.Getenv("PATH"), "S=--bootstrap-server "+r.entry().Addr)
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		r.t.Fatalf("%s: %v\n%s", line, err, out)
-	}
-	return string(out)
+	return string(out), err
 }
 
 // Finding is an entry of the doctor's JSON output.
@@ -205,11 +223,11 @@ func (r *Rig) Follow(s Step) {
 	if s.Before != nil {
 		s.Before()
 	}
-	if out := r.Run(fix.Command); !strings.Contains(out, s.Prints) {
+	if out := r.runFix(fix.Command); !strings.Contains(out, s.Prints) {
 		r.t.Fatalf("%s does not print %q:\n%s", fix.Command, s.Prints, out)
 	}
 	if s.Execute {
-		r.Run(fix.Command + " --execute")
+		r.runFix(fix.Command + " --execute")
 	}
 	if s.After != nil {
 		s.After()

@@ -20,7 +20,7 @@ func startUnderRules(t *testing.T, topics ...string) *trio {
 	x := startTrio(t, topics...)
 	for _, line := range []string{
 		"topic protect --prefix word-count- --prefix connect-",
-		`cluster set weir.topic.rule.name.pattern=(word-count|connect)-.+ weir.topic.rule.max.partitions=25
+		`cluster set --yes weir.topic.rule.name.pattern=(word-count|connect)-.+ weir.topic.rule.max.partitions=25
 			weir.topic.rule.min.replicas=3 weir.topic.rule.min.insync.replicas=2
 			weir.topic.rule.min.retention.ms=1h weir.topic.rule.max.retention.ms=30d`,
 	} {
@@ -79,7 +79,7 @@ func TestConnectUnderRules(t *testing.T) {
 	if _, err := x.c.Node(1).Admin(t).CreateTopic(t.Context(), 1, 3, nil, "connect-lines"); err != nil {
 		t.Fatal(err)
 	}
-	out := testnode.Weir(t, "", "cluster", "set", "weir.topic.rule.min.partitions=3", "-b", x.seeds())
+	out := testnode.Weir(t, "", "cluster", "set", "--yes", "weir.topic.rule.min.partitions=3", "-b", x.seeds())
 	if out.Code != 0 {
 		t.Fatalf("%+v", out)
 	}

@@ -71,7 +71,7 @@ func TestDrainedBrokerIsDecommissioned(t *testing.T) {
 	r.Topic("single", "1")
 	r.Remember()
 	expectOutputs(t, r,
-		"weir drain 3 $S", "stays in sync for 1 partition.* pair-0",
+		"weir drain 3 --yes $S", "stays in sync for 1 partition.* pair-0",
 		"weir decommission 5 --execute $S", "drained.*broker 5 is empty",
 		reassignLine("single", "[1,3]", "--execute"), "broker 3 is drained, so",
 		"until weir topic describe single $S | grep -q healthy; do sleep 1; done", "",

@@ -33,8 +33,8 @@ func TestLinesThatAreNotInForce(t *testing.T) {
 	for _, c := range []struct{ cause, finding string }{
 		{"true", "min.insync.replicas=2 in the file of nodes 1, 2, 3"},
 		{"true", "log.retention.hours=999 in the file of node 4"},
-		{"weir cluster set $S max.connections=800", "max.connections=900"},
-		{"weir cluster set $S max.connections=800 --broker 2", "max.connections=900 in the file of node 2"},
+		{"weir cluster set --yes $S max.connections=800", "max.connections=900"},
+		{"weir cluster set --yes $S max.connections=800 --broker 2", "max.connections=900 in the file of node 2"},
 		{"weir configs $S --alter --topic __consumer_offsets --add-config segment.bytes=3000000", "offsets.topic.segment.bytes"},
 	} {
 		r.Run(c.cause)

@@ -99,12 +99,12 @@ func TestClusterThatIsOpenWithoutACLs(t *testing.T) {
 	})
 	n.Start(t)
 	c := cluster{Node: n}.as("ops")
-	c.apply(t, oneACL, 0, "Made 1 change.")
+	c.apply(t, oneACL, 0, "Made 1 change.", "--yes")
 	c.apply(t, noACL, 1, "allow.everyone.if.no.acl.found is set", "--prune-acls")
 	c.apply(t, noACL, 0, "Made 1 change.", "--prune-acls", "--yes")
 	const closing = "topics: {last: {}}\nacls:\n- {principal: User:ops, cluster: true, allow: alter}\n" +
 		"- {principal: User:ops, topic: last, allow: describe}"
-	c.apply(t, closing, 0, "Made 3 changes.")
+	c.apply(t, closing, 0, "Made 3 changes.", "--yes")
 }
 
 func TestBrokersWithDifferentDefaults(t *testing.T) {
@@ -152,7 +152,7 @@ func (c cluster) testGrowth(t *testing.T) {
 	offsets.AddOffset("grown", 0, 0, -1)
 	admin := c.Admin(t)
 	must(t, admin.CommitAllOffsets(t.Context(), "idle", offsets))
-	c.apply(t, "topics: {grown: {partitions: 2}}", 0, "weir group seek idle start --topic grown:1")
+	c.apply(t, "topics: {grown: {partitions: 2}}", 0, "weir group seek idle start --topic grown:1", "--yes")
 	committed, err := admin.FetchOffsets(t.Context(), "idle")
 	must(t, err)
 	if offset, ok := committed.Lookup("grown", 1); !ok || offset.At != 0 {
@@ -173,13 +173,14 @@ func (c cluster) testPasswords(t *testing.T) {
 	c.apply(t, users, 0, matches)
 	t.Setenv("WEIR_PASSWORD_APP", secret+"new")
 	c.apply(t, users, 2, "~ user app", "--check")
-	c.apply(t, users, 0, "Made 1 change.")
+	c.apply(t, users, 0, "Made 1 change.", "--yes")
 	c.apply(t, users, 0, matches)
 
 	const notOffered = "users: {app: {mechanisms: [SCRAM-SHA-256]}}"
 	c.apply(t, notOffered, 0, "stays valid")
-	c.apply(t, notOffered, 0, "? user app", "--check")
-	c.apply(t, notOffered, 0, "Stored 1 password again")
+	c.apply(t, notOffered, 0, "was not stored")
+	c.apply(t, notOffered, 0, "? user app", "--check", "--yes")
+	c.apply(t, notOffered, 0, "Stored 1 password again", "--yes")
 
 	c.apply(t, "acls: [{principal: User:app, cluster: true, allow: alter}]", 0, "Made")
 	file := filepath.Join(t.TempDir(), "app.properties")
@@ -187,7 +188,7 @@ func (c cluster) testPasswords(t *testing.T) {
 		testnode.JAAS("SCRAM-SHA-512", "app", secret+"new")
 	must(t, os.WriteFile(file, []byte(login), 0o600))
 	t.Setenv("WEIR_PASSWORD_APP", secret+"own")
-	cluster{c.Node, []string{"-b", c.Addr, "--command-config", file}}.apply(t, users, 0, "Made")
+	cluster{c.Node, []string{"-b", c.Addr, "--command-config", file}}.apply(t, users, 0, "Made", "--yes")
 	c.apply(t, users, 0, matches, "--check")
 }
 

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"fmt"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -25,15 +26,16 @@ func TestNodesKeepTheirLoginAndRights(t *testing.T) {
 	const appUser = "users: {app: {password: {env: PASSWORD}}}"
 	c.apply(t, appUser, 0, "Made 1 change.")
 	t.Setenv("PASSWORD", secret+"new")
-	c.apply(t, appUser, 0, "Warning: user app: Clients")
+	c.apply(t, appUser, 1, "! Clients that log in")
 
 	// The nodes are super users, which the broker can tell only while the controller responds.
 	const firstACL = "acls: [{principal: User:dashboard, cluster: true, allow: describe}]"
 	nodes.Nodes[0].Signal(t, syscall.SIGSTOP)
 	c.apply(t, firstACL, 2, "unknown whether the nodes are super users", "--check")
 	nodes.Nodes[0].Signal(t, syscall.SIGCONT)
-	testnode.Until(t, testnode.Patience, "a run without --yes", func() error {
-		if out := testnode.Weir(t, firstACL, append([]string{"apply", "-"}, c.flags...)...); out.Code != 0 {
+	testnode.Until(t, testnode.Patience, "a run that knows the nodes", func() error {
+		out := testnode.Weir(t, firstACL, append([]string{"apply", "-", "--dry-run"}, c.flags...)...)
+		if out.Code != 0 || strings.Contains(out.Stdout, "the nodes") {
 			return fmt.Errorf("got %+v", out)
 		}
 		return nil
@@ -43,9 +45,9 @@ func TestNodesKeepTheirLoginAndRights(t *testing.T) {
 func TestFirstClusterACLOnKafka(t *testing.T) {
 	testnode.NeedsInterop(t)
 	members := []testnode.Member{{System: testnode.Apache}}
-	t.Run("super users", func(t *testing.T) { testFirstClusterACL(t, newOpenCluster(t, members, "User:ANONYMOUS"), 0) })
+	t.Run("super users", func(t *testing.T) { testFirstClusterACL(t, newOpenCluster(t, members, "User:ANONYMOUS")) })
 	// Even a single node sends requests to its own controller.
-	t.Run("no super users", func(t *testing.T) { testFirstClusterACL(t, newOpenCluster(t, members, ""), 1) })
+	t.Run("no super users", func(t *testing.T) { testFirstClusterACL(t, newOpenCluster(t, members, "")) })
 }
 
 func newOpenCluster(t *testing.T, members []testnode.Member, superUsers string) *testnode.Cluster {
@@ -59,10 +61,11 @@ func newOpenCluster(t *testing.T, members []testnode.Member, superUsers string) 
 	return testnode.NewCluster(t, testnode.ClusterOptions{Members: members, Props: props})
 }
 
-func testFirstClusterACL(t *testing.T, nodes *testnode.Cluster, code int) {
+func testFirstClusterACL(t *testing.T, nodes *testnode.Cluster) {
 	nodes.Start(t)
 	c := cluster{flags: []string{"-b", nodes.Node(1).Addr}}
 	const firstACL = "acls: [{principal: User:ANONYMOUS, cluster: true, allow: alter}]"
-	c.apply(t, firstACL, code, "unknown whether the nodes are super users")
-	c.apply(t, "topics: {t: {replicas: 1}}\nacls: [{principal: User:ANONYMOUS, topic: t, allow: all}]", 0, "Made 2")
+	c.apply(t, firstACL, 1, "unknown whether the nodes are super users")
+	const topic = "topics: {t: {replicas: 1}}\nacls: [{principal: User:ANONYMOUS, topic: t, allow: all}]"
+	c.apply(t, topic, 0, "Made 2", "--yes")
 }

@@ -34,7 +34,7 @@ func (r release) restoreIntoRunningCluster(t *testing.T, binary string) facts {
 	c.reformat(t, otherClusterID)
 	s := c.start(t)
 	c.broker.UseKafkasMinimum(t) // a restore keeps the target's own value, which was this when the facts were recorded
-	s.runTool("restore --point 1 --execute", c.backupFlags("--from", plainBackup)...)
+	s.runTool("restore --point 1 --execute --yes", c.backupFlags("--from", plainBackup)...)
 	return s.finishRestore()
 }
 
@@ -53,7 +53,15 @@ func (r release) writeUnfinishedRestores(t *testing.T, binary string) {
 }
 
 func (r release) finishRestores(t *testing.T, binary string) facts {
-	return fixture{release: r, layout: restoring}.restore(t, binary).start(t).finishRestore()
+	s := fixture{release: r, layout: restoring}.restore(t, binary).start(t)
+	if !r.hasFormat6() { // its holds are offsets, which the last release must finish
+		out := testnode.Weir(t, "", "restore", "--finish", "--execute", "--yes", "-b", s.node.Addr)
+		if out.Code != 1 || !strings.Contains(out.Stderr, "run this command with Weir 0.8") {
+			t.Fatalf("got %+v", out)
+		}
+		s.cluster.binary = released.Binary(t)
+	}
+	return s.finishRestore()
 }
 
 // rebuildUnfinishedRestores checks that the work for --finish also survives in the release's points.
@@ -74,7 +82,7 @@ func (s *session) finishRestore() (f facts) {
 		f.addf("unfinished: %s", leaderEpoch.ReplaceAllString(line, ""))
 	}
 	for range 2 { // after a rebuild by 0.8 or earlier, the first run only gives share groups their positions
-		s.runTool("restore --finish --execute")
+		s.runTool("restore --finish --execute --yes")
 	}
 	topics, err := s.admin.ListTopics(s.t.Context())
 	check(s.t, err)

@@ -14,7 +14,7 @@ import (
 func TestOnlyAForbiddenNameEndsTheWaitForATopic(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, map[string]string{"auto.create.topics.enable": "true"})
-	expect(t, n, "cluster set weir.topic.rule.name.pattern=team-.+ weir.topic.rule.min.partitions=5", 0, "")
+	expect(t, n, "cluster set weir.topic.rule.name.pattern=team-.+ weir.topic.rule.min.partitions=5 --yes", 0, "")
 	client := n.Client(t)
 	for name, want := range map[string]error{"other": kerr.PolicyViolation, "team-a": kerr.UnknownTopicOrPartition} {
 		req := kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}

@@ -15,14 +15,13 @@ func TestOneTopicIsExemptFromAPrefix(t *testing.T) {
 	expect(t, n, "topic protect --prefix billing.", 0, "")
 	const exempt, remove = "topic unprotect billing.typo", "topic delete billing.typo --yes"
 	expect(t, n, "topic protect billing.typo", 0, "")
-	expect(t, n, exempt, 0, "Removed the protection")
-	expect(t, n, exempt, 0, "repeat the command with --yes")
-	expect(t, n, exempt+" --yes --dry-run", 0, "exempts topic billing.typo")
+	expect(t, n, exempt, 1, "add --yes")
+	expect(t, n, exempt+" --yes --dry-run", 0, "This exempts it")
 	expect(t, n, remove, 1, exempt)
 	expect(t, n, "topic unprotect --prefix billing. --dry-run", 0, "Dry run")
 	for _, again := range []string{"--prefix billing.", "billing.typo"} {
 		expect(t, n, exempt+" --yes", 0, "is exempt")
-		expect(t, n, "topic protections", 0, "exempt")
+		expect(t, n, "topic protections -o json", 0, `"type": "exempt"`)
 		expect(t, n, "topic protect "+again, 0, "Ended the exemption")
 		expect(t, n, remove, 1, exempt)
 	}

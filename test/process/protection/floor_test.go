@@ -29,7 +29,7 @@ func awaitFloors(t *testing.T, n *testnode.Node) {
 	t.Helper()
 	testnode.Until(t, testnode.Patience, "the floors", func() error {
 		out := runWeir(t, n, "topic protect --prefix ord")
-		if out.Code != 0 || strings.Contains(out.Stderr, "Warning: the retention") {
+		if out.Code != 0 || strings.Contains(out.Stderr, "Note: the retention") {
 			return fmt.Errorf("got %+v", out)
 		}
 		return nil
@@ -129,7 +129,7 @@ func TestUnprotectAsksOnlyIfRecordsMayExpire(t *testing.T) {
 	produceOld(t, n, "old")
 	testnode.Until(t, testnode.Patience, "the floors", func() error {
 		out := run(admin, "topic protect old young empty unused ledger timeless")
-		if out.Code != 0 || strings.Contains(out.Stderr, "Warning: the retention") {
+		if out.Code != 0 || strings.Contains(out.Stderr, "Note: the retention") {
 			return fmt.Errorf("got %+v", out)
 		}
 		return nil

@@ -31,7 +31,7 @@ func TestApacheKafkaKeepsAndIgnoresTheState(t *testing.T) {
 	n.Start(t)
 	createOrders(t, n, "")
 	expect(t, n, "topic protect --prefix team-", 0, "")
-	expect(t, n, "cluster set weir.topic.rule.name.pattern=team-.+", 0, "")
+	expect(t, n, "cluster set weir.topic.rule.name.pattern=team-.+ --yes", 0, "")
 	n.Stop(t)
 
 	n.Become(t, testnode.Apache)

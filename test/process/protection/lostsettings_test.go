@@ -1,6 +1,8 @@
 package protection
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -80,6 +82,35 @@ func TestRemovedRetentionHoldsOnEveryLeader(t *testing.T) {
 	expectOnlyOrdersKept(t, n)
 }
 
+func TestEndingTheHoldOfARemovedSettingNeedsConsent(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, retentionProps("168"))
+	expect(t, n, "topic create orders -c retention.ms=30d", 0, "")
+	expect(t, n, "topic create states -c cleanup.policy=compact", 0, "")
+	expect(t, n, "topic create brief -c retention.ms=1d", 0, "")
+	for _, line := range []string{"orders retention.ms", "states cleanup.policy", "brief retention.ms"} {
+		expect(t, n, "topic unset --yes "+line, 0, "")
+	}
+	await(t, n, "topic config brief retention.ms", 0, "7d")
+	const ends = "This change ends that"
+	expect(t, n, "topic set orders retention.ms=7d", 1, ends)
+	expect(t, n, "topic set orders retention.ms=29d", 1, "as with 30d")
+	expect(t, n, "topic set states cleanup.policy=delete", 1, ends)
+	file := filepath.Join(t.TempDir(), "orders.yaml")
+	must(t, os.WriteFile(file, []byte("topics: {orders: {config: {retention.ms: 7d}}}"), 0o600))
+	expect(t, n, "apply "+file, 1, ends)
+	expectNoWarning(t, n, "topic set orders max.message.bytes=2MB retention.bytes=-1")
+	expectNoWarning(t, n, "topic set orders retention.ms=30d")
+	expectNoWarning(t, n, "topic set brief retention.ms=7d")
+
+	expect(t, n, "cluster set log.cleanup.policy=compact --yes", 0, "")
+	await(t, n, "cluster get log.cleanup.policy", 0, "compact")
+	expect(t, n, "cluster unset log.cleanup.policy --yes", 0, "")
+	await(t, n, "cluster get log.cleanup.policy", 0, "delete")
+	expect(t, n, "cluster set log.cleanup.policy=delete", 1, ends)
+	expect(t, n, "cluster set log.cleanup.policy=delete --broker 1", 1, ends)
+}
+
 func TestPurgeByALowRetention(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, retentionProps("168"))
@@ -97,7 +128,7 @@ func TestPurgeByALowRetention(t *testing.T) {
 func TestNewTopicWithATinyLimitGetsAWarning(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, nil)
-	expect(t, n, "topic create invoices -c retention.ms=30", 0, "Warning: retention.ms=30 deletes records")
+	expect(t, n, "topic create invoices -c retention.ms=30 --yes", 0, "Warning: retention.ms=30 deletes records")
 	expectNoWarning(t, n, "topic create orders -c retention.ms=30d")
 	expectNoWarning(t, n, "topic create states -c retention.ms=30 -c cleanup.policy=compact")
 	if !strings.Contains(n.LogText(t), "topic invoices: retention.ms=30 deletes records") {

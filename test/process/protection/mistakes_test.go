@@ -46,7 +46,7 @@ func TestPreviewOfReplicasFollowsRules(t *testing.T) {
 	n := c.Node(1)
 	expect(t, n, "topic create orders -r 2", 0, "")
 	await(t, n, "topic set-replicas orders 1 --dry-run", 0, "Dry run")
-	expect(t, n, "cluster set weir.topic.rule.min.replicas=2", 0, "")
+	expect(t, n, "cluster set weir.topic.rule.min.replicas=2 --yes", 0, "")
 	await(t, n, "topic set-replicas orders 1 --dry-run", 1, "breaks the rule")
 }
 

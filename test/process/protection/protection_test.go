@@ -186,7 +186,7 @@ func TestDeclarativeToolSeesNoDrift(t *testing.T) {
 		t.Errorf("dropping the retention: %v", err)
 	}
 	expect(t, n, "topic delete orders --yes", 1, lift+" orders")
-	expect(t, n, "topic unprotect orders", 0, `the prefix "ord" remains`)
+	expect(t, n, "topic unprotect orders --yes", 0, "is exempt")
 	for _, line := range []string{"set weir.protection.prefix.ord=true", "delete weir.protection.topic.orders"} {
 		testnode.Until(t, testnode.Patience, "the admin log", func() error {
 			return checkOutput(testnode.Output{Stdout: n.LogText(t)}, 0, line)
@@ -233,7 +233,7 @@ func TestRejoinNeedsTheProtectionLifted(t *testing.T) {
 	standby := testnode.New(t, testnode.Options{ClusterID: "YmFja3VwLWNsdXN0ZXItMQ"})
 	standby.Start(t)
 	expect(t, standby, "topic protect --prefix ord", 0, "")
-	expect(t, standby, "cluster set weir.topic.rule.max.retention.ms=1d", 0, "")
+	expect(t, standby, "cluster set weir.topic.rule.max.retention.ms=1d --yes", 0, "")
 	link := "mirror --name dr --topics orders --source-bootstrap-server " + source.Addr
 	expect(t, standby, link+" --create", 0, "")
 	await(t, standby, "topic describe orders", 0, "It is a mirror")
@@ -253,7 +253,7 @@ func TestRules(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, map[string]string{"auto.create.topics.enable": "true"})
 	expect(t, n, "topic create old", 0, "")
-	expect(t, n, "cluster set weir.topic.rule.name.pattern=team-.+ weir.topic.rule.max.retention.ms=30d", 0, "")
+	expect(t, n, "cluster set weir.topic.rule.name.pattern=team-.+ weir.topic.rule.max.retention.ms=30d --yes", 0, "")
 	expect(t, n, "topic create other", 1, "does not match the rule")
 	expect(t, n, "topic create team-a -c retention.ms=31d", 1, "weir.topic.rule.max.retention.ms")
 	expect(t, n, "topic set old retention.ms=30d", 0, "")

@@ -50,18 +50,21 @@ func TestFinishAfterOfflineRestore(t *testing.T) {
 	f.run(0, "topic set --yes changed retention.ms=9000000")
 	f.run(0, "topic delete recreated --yes")
 	f.run(0, "topic create recreated unrelated -c retention.ms=-1 -c retention.bytes=-1")
-	f.finish(0, "--exclude later --execute", "of 2 topics", `"queue" could lose up to 1 unread record`)
+	f.finish(1, "--exclude later --execute", "add --yes")
+	f.expectOverrides("held", noRetention)
+	f.finish(0, "--exclude later --execute --yes", "of 2 topics", `"queue" could lose up to 1 unread record`)
 	f.expectOverrides("held", "")
 	f.expectOverrides("changed", "retention.bytes=-1 retention.ms=9000000")
 	f.expectOverrides("later", noRetention)
 
 	f.run(0, "topic set held "+noRetention)
-	// An offset of Weir 0.5 can outlive its topic.
+	// Weir 0.5 stored its holds as offsets.
 	limits := "retention.ms=1 retention.bytes=1 topic.id=" + topics[2].ID.String()
 	stale := kadm.Offsets{"recreated": {0: {LeaderEpoch: -1, Metadata: limits}}}
 	check(t, f.admin.CommitAllOffsets(t.Context(), "weir-restore", stale))
 	advice.New(t, n).Await("1 restored topic: later")
-	f.finish(0, "--execute", "of 1 topic", "recreated-0 is left out")
+	f.finish(1, "--execute", "unfinished restore of recreated", "with Weir 0.8")
+	f.finish(0, "--exclude recreated --execute", "of 1 topic")
 	testnode.Until(t, testnode.Patience, "no hold is left", func() error {
 		resp, err := hold.NewRequest().RequestWith(t.Context(), n.Client(t))
 		check(t, err)

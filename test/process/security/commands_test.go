@@ -147,17 +147,22 @@ func checkACLCommands(c commandLine) {
 	c.expect("acl list", 0, `HOST Group:interns DENY READ TOPIC LITERAL shop.b \*$`)
 }
 
-// Each change is first a dry run, and then real, which proves that its probe would have noticed.
-func TestDryRunChangesNothing(t *testing.T) {
+// Each change is first a dry run, then unattended, and then confirmed if need be. That proves that its probe would
+// have noticed. A line that ends in "?" has a warning or cannot be undone.
+func TestEveryChangeFollowsTheRuleOfConsent(t *testing.T) {
 	t.Parallel()
 	c := newCommandLine(t, testnode.Ours)
 	c.node.EnableRegistry(t)
 	c.node.Start(t)
 	dir := testnode.TempDir(t)
-	schema, backup := filepath.Join(dir, "s.avsc"), filepath.Join(dir, "backup")
-	if err := os.WriteFile(schema, []byte(`"string"`), 0o600); err != nil {
-		t.Fatal(err)
+	write := func(name, text string) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
 	}
+	schema, backup := write("s.avsc", `"string"`), filepath.Join(dir, "backup")
 	for _, line := range []string{"topic create t", "produce t a", "produce t b", "consume t -g g"} {
 		c.expect(line, 0, "")
 	}
@@ -167,39 +172,62 @@ func TestDryRunChangesNothing(t *testing.T) {
 		{"restore --topic t --as copy --from " + backup, "topic list"},
 		{"move topic t --from 1 --to-dir " + c.node.LogDirs[1], "log-dirs --describe --topic-list t"},
 		{"move partition t-0 --from 1 --to-dir " + c.node.LogDirs[0], "log-dirs --describe --topic-list t"},
-		{"group seek g start", "group describe g"},
-		{"group delete g", "group list"},
+		{"group seek g start?", "group describe g"},
+		{"group delete g?", "group list"},
 		{"topic create u", "topic list"},
 		{"topic set t max.message.bytes=1000", "topic config t"},
 		{"topic unset t max.message.bytes", "topic config t"},
-		{"topic trim t --offset 1", "consume t"},
-		{"topic empty t", "consume t"},
-		{"topic add-partitions t 1", "topic list"},
+		{"topic set t retention.ms=6d?", "topic config t"},
+		{"topic set t retention.ms=30d", "topic config t"},
+		{"topic unset t retention.ms?", "topic config t"},
+		{"topic create brief -c retention.ms=30?", "topic list"},
+		{"apply " + write("new.yaml", "topics: {applied: {}}"), "topic list"},
+		{"apply " + write("grown.yaml", "topics: {applied: {partitions: 2}}") + "?", "topic list"},
+		{"apply " + write("tiny.yaml", "topics: {tiny: {config: {retention.ms: 30}}}") + "?", "topic list"},
+		{"topic trim t --offset 1?", "consume t"},
+		{"topic empty t?", "consume t"},
+		{"topic add-partitions t 1?", "topic list"},
 		{"topic protect t", "topic protections"},
 		{"topic unprotect t", "topic protections"},
-		{"topic delete u", "topic list"},
+		{"topic protect --prefix app", "topic protections"},
+		{"topic unprotect applied?", "topic protections -o json"},
+		{"topic delete u?", "topic list"},
 		{"cluster set message.max.bytes=2MB", "cluster get message.max.bytes"},
 		{"cluster unset message.max.bytes", "cluster get message.max.bytes"},
+		{"cluster set max.connections.per.ip=1000?", "cluster get max.connections.per.ip"},
+		{"cluster set weir.topic.rule.name.pattern=x.*?", "cluster get weir.topic.rule.name.pattern"},
 		{"drain 1", "drain"},
 		{"drain 1 --undo", "drain"},
 		{"schema register s " + schema, "schema list"},
-		{"schema delete s", "schema list"},
+		{"schema delete s?", "schema list"},
 		{"user create alice --password-file - --mechanism scram-sha-256", "user list"},
-		{"user set-password alice --password-file - --mechanism scram-sha-512", "user list"},
-		{"user delete alice", "user list"},
+		{"user set-password alice --password-file - --mechanism scram-sha-512?", "user list"},
+		{"user delete alice?", "user list"},
 		{"acl allow alice read --topic t", "acl list"},
 		{"acl deny alice write --topic t", "acl list"},
-		{"acl delete alice", "acl list"},
+		{"acl allow * read --topic t?", "acl list"},
+		{"acl delete alice?", "acl list"},
 		{"quota set --user alice producer_byte_rate=1MB", "quota list"},
 		{"quota unset --user alice producer_byte_rate", "quota list"},
+		{"quota set --default-user producer_byte_rate=1GB?", "quota list"},
 	} {
-		change, probe := step[0], step[1]
+		change, needsConsent := strings.CutSuffix(step[0], "?")
+		probe := step[1]
 		before := c.run(probe).Stdout
 		c.expect(change+" --yes --dry-run", 0, "(?i)nothing was changed")
-		if after := c.run(probe).Stdout; after != before {
-			t.Fatalf("the dry run of %s changed\n%s\nto\n%s", change, before, after)
+		if needsConsent {
+			c.expect(change+" --execute", 1, "Nothing was changed.*add --yes")
 		}
-		c.expect(change+" --execute", 0, "")
+		if after := c.run(probe).Stdout; after != before {
+			t.Fatalf("without consent, %s changed\n%s\nto\n%s", change, before, after)
+		}
+		if needsConsent {
+			change += " --yes"
+		}
+		out := c.run(change + " --execute")
+		if out.Code != 0 || !needsConsent && strings.Contains(out.Stdout+out.Stderr, "Warning") {
+			t.Errorf("%s: exit code %d after %s%s", change, out.Code, out.Stdout, out.Stderr)
+		}
 		testnode.Until(t, 20*time.Second, change, func() error {
 			if c.run(probe).Stdout == before {
 				return errors.New("it has changed nothing")

@@ -10,10 +10,11 @@ import (
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 	"weir/internal/config"
+	"weir/internal/tool/internal/short"
 )
 
 // PrintPlan shows the planned topics, what their point lacks, and what the restore changes.
-func PrintPlan(e *cli.Env, r *backup.Repository, plan *restoreplan.Plan) error {
+func PrintPlan(e *short.Session, r *backup.Repository, plan *restoreplan.Plan) error {
 	p := plan.Point
 	e.Printf("Backup: %s\n", r)
 	e.Printf("Point: %d, taken at %s from cluster %s\n\n", p.Number, FormatTime(p.Time), config.OneLine(p.ClusterID))
@@ -45,6 +46,9 @@ func PrintPlan(e *cli.Env, r *backup.Repository, plan *restoreplan.Plan) error {
 	}
 	for _, note := range plan.Notes {
 		e.Println(note)
+	}
+	for _, warning := range plan.Warnings {
+		e.Warnf("%s", warning)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package message
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
+	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/records"
 )
 
@@ -66,5 +68,17 @@ func data(dst []byte, name string, version int16, body []byte) ([]byte, error) {
 	if err := m.ReadFrom(body, version); err != nil {
 		return dst, err
 	}
-	return append(m.AppendJSON(dst, version), '}'), nil
+	return append(append(dst, FormatState(m, version)...), '}'), nil
+}
+
+// FormatState returns a coordinator's record as JSON. Like Apache Kafka's tools, it names a transaction's status.
+func FormatState(m records.Message, version int16) []byte {
+	text := m.AppendJSON(nil, version)
+	value, isTransaction := m.(*records.TransactionLogValue)
+	if !isTransaction {
+		return text
+	}
+	const key = `"transactionStatus":`
+	status := txn.Status(value.TransactionStatus)
+	return bytes.Replace(text, fmt.Appendf(nil, key+"%d", status), fmt.Appendf(nil, key+"%q", status), 1)
 }
