@@ -77,7 +77,7 @@ func arguments(least, most int) cobra.PositionalArgs {
 // rejectEmptyFlags keeps an unset shell variable from meaning "all" or "none".
 func rejectEmptyFlags(cmd *cobra.Command, _ []string) (err error) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if f.Value.String() == "" && f.Name != "key" && f.Name != cli.ConfigFlag {
+		if f.Value.String() == "" && !slices.Contains([]string{"key", cli.ConfigFlag, executeFlag}, f.Name) {
 			err = fmt.Errorf("--%s is empty", f.Name)
 		}
 	})

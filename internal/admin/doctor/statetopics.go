@@ -25,8 +25,9 @@ func endangeredState(c *Cluster) []Finding {
 		out = append(out, Finding{
 			Severity: Risk,
 			Title:    fmt.Sprintf("the settings of %s would delete its coordinators' state", t.Name),
-			Why:      "Weir's brokers ignore its " + some(keys) + "; a broker of Apache Kafka would delete records that are still needed",
-			Cures:    []Cure{{What: "give the topic its proper cleanup settings", Command: c.setTopic(t.Name, config.SafeStateSettings(t.Name))}},
+			Why: "Weir's brokers ignore its " + some(keys) +
+				"; a broker of Apache Kafka would delete records that are still needed",
+			Cures: []Cure{{What: "give the topic its proper cleanup settings", Command: c.setTopic(t.Name, config.SafeStateSettings(t.Name))}},
 		})
 	}
 	return out

@@ -11,8 +11,8 @@ func TestNewTopicWithATinyLimitGetsAWarning(t *testing.T) {
 		var p Plan
 		topic := Topic{Name: "t", Config: map[string]Setting{"retention.ms": {Value: value}}}
 		p.planCreation(topic, map[string]string{})
-		if got := strings.Contains(fmt.Sprint(p.Warnings), "topic t: retention.ms=30 deletes"); got != warns {
-			t.Errorf("%s: got %q", value, p.Warnings)
+		if got := strings.Contains(fmt.Sprint(p.Changes[0].Risks), "retention.ms=30 deletes"); got != warns {
+			t.Errorf("%s: got %+v", value, p.Changes)
 		}
 	}
 }

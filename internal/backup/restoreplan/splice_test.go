@@ -2,13 +2,11 @@ package restoreplan
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"weir/internal/backup"
 	"weir/internal/protocol/uuid"
-	"weir/internal/registry"
 )
 
 // After a rollback, the offsets that an earlier point had may hold records from after the time.

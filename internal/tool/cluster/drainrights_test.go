@@ -25,7 +25,7 @@ func TestDrainWithFewRights(t *testing.T) {
 		_, err := n.Admin(t).CreateACLs(t.Context(), acls.Operations(operations...))
 		c.Check(err)
 	}
-	plain, drain := short.Session{}, forBroker(1, Drain)
+	plain, drain := short.Session{Yes: true}, forBroker(1, Drain)
 
 	c.Expect(plain, drain, 1, `authorization failed.*needs DESCRIBE and DESCRIBE_CONFIGS`)
 	allow(kadm.NewACLs().Clusters(), kadm.OpDescribe, kadm.OpDescribeConfigs)

@@ -19,8 +19,9 @@ func (t *Taken) Error() string {
 	return fmt.Sprintf("not ours, and left alone: %s; nothing was linked", strings.Join(t.Paths, ", "))
 }
 
-// Links makes kafka-NAME and kafka-NAME.sh in dir lead to the program exe, for each of the tools. Links to another Weir are
-// renewed; everything else that has such a name is refused before anything is done. It returns how many links are new.
+// Links makes kafka-NAME and kafka-NAME.sh in dir lead to the program exe, for each of the tools. Links to another
+// Weir are renewed; everything else that has such a name is refused before anything is done. It returns how many links
+// are new.
 func Links(dir, exe string, tools []string) (made int, err error) {
 	missing, old, taken := classify(dir, exe, tools)
 	if len(taken.Paths) > 0 {

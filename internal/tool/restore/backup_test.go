@@ -32,6 +32,7 @@ import (
 	"weir/internal/storage/checkpoint"
 	"weir/internal/tier/archive"
 	"weir/internal/tier/store"
+	"weir/internal/tool/internal/short"
 )
 
 // backupRig is a node and a backup, whose point is committed by the first run.
@@ -102,7 +103,7 @@ func (r *backupRig) run() (string, error) {
 		must(r.T, r.writer.Commit(r.Context(), &r.point))
 	}
 	var out strings.Builder
-	env := &cli.Env{Name: "weir restore", Stdout: &out, Stderr: &out}
+	env := &short.Session{Env: &cli.Env{Name: "weir restore", Stdout: &out, Stderr: &out}, Yes: true}
 	err := (&rebuild{Options: r.Options, flags: r.flags, env: env, repository: r.repository}).run(r.Context())
 	return out.String(), err
 }

@@ -144,7 +144,9 @@ func state(ctx context.Context, c *client.Client, app *application) (groupcli.Vi
 			{Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "#MEMBERS"},
 		},
 		Verbose: []string{"GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"},
-		Data:    cli.Table{Columns: []string{"group", "coordinator", "assignor", "state", "groupEpoch", "assignmentEpoch", "members"}},
+		Data: cli.Table{Columns: []string{
+			"group", "coordinator", "assignor", "state", "groupEpoch", "assignmentEpoch", "members",
+		}},
 	}
 	at, err := group.Coordinators(ctx, c, []string{app.Group})
 	if err != nil {

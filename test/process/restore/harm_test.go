@@ -116,7 +116,7 @@ func TestARestoreLeavesSpaceForClients(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), stepTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, testnode.Binary(t),
-		"restore", "--from", f.dir, "-b", n.Addr, "--topic", "orders", "--execute")
+		"restore", "--from", f.dir, "-b", n.Addr, "--topic", "orders", "--execute", "--yes")
 	stderr, err := cmd.StderrPipe()
 	check(t, err, cmd.Start())
 	for lines := bufio.NewScanner(stderr); !strings.Contains(lines.Text(), "The copy is paused"); {

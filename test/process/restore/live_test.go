@@ -77,7 +77,7 @@ func testLiveOffsets(t *testing.T, f *liveFixture) {
 		t.Error("a group that has read everything is said to lose records")
 	}
 	f.expectOverrides("orders", "delete.retention.ms=0 flush.messages=5 retention.bytes=-1 retention.ms=-1")
-	f.finish(0, "--topic orders --execute", "of 1 topic")
+	f.finish(0, "--topic orders --execute --yes", "of 1 topic")
 	f.expectOverrides("orders", "delete.retention.ms=0 flush.messages=5 retention.ms=3600000")
 }
 
@@ -325,7 +325,8 @@ func testLiveSchemas(t *testing.T, f *liveFixture) {
 	}
 	commit("int", "long")
 	f.restore(0, "--topic typed --as typed2 --point 2", "schemas with the ids 2.", "under the ids 1.")
-	f.restore(0, "--topic _schemas --point 2 --execute", "return under their ids: 2.")
+	f.restore(1, "--topic _schemas --point 2 --execute", "add --yes")
+	f.restore(0, "--topic _schemas --point 2 --execute --yes", "return under their ids: 2.")
 	f.awaitSchema(2, `"long"`)
 	f.awaitSchema(1, `"string"`)
 
@@ -390,9 +391,10 @@ func TestLiveWholeCluster(t *testing.T) {
 	f.run(0, "configs --alter --entity-type brokers --entity-default --add-config message.max.bytes=3333333")
 	f.run(0, "configs --alter --entity-type users --entity-default --add-config consumer_byte_rate=6666666")
 	putBack := f.hideChunk("orders", 1)
-	f.restore(1, "--exclude unwanted --execute", "unfinished")
+	f.restore(1, "--exclude unwanted --execute", "add --yes")
+	f.restore(1, "--exclude unwanted --execute --yes", "unfinished")
 	putBack()
-	f.restore(0, "--exclude unwanted --execute", `"alice"`, "Restored 1 topic")
+	f.restore(0, "--exclude unwanted --execute --yes", `"alice"`, "Restored 1 topic")
 	f.expectNoLink()
 	f.expectRecords("orders", 1, "0@0", "0@1")
 	f.expectPosition("app", "orders", 1, "old")
@@ -411,7 +413,7 @@ func TestLiveWholeCluster(t *testing.T) {
 	protections := f.run(0, "topic protections", "orders")
 	f.run(1, "topic set --yes orders retention.ms=604799999", "is protected")
 	f.finish(1, "--force --execute", "cannot be used with --finish")
-	f.finish(0, "--execute", "of 1 topic")
+	f.finish(0, "--execute --yes", "of 1 topic")
 	f.run(0, "topic protections", protections)
 	// The topic had Kafka's default, which is longer than this cluster's.
 	f.expectOverrides("orders", "retention.ms=604800000")

@@ -46,7 +46,7 @@ func expectShareGroupsAfterRebuild(t *testing.T, o testnode.Options) {
 	f.expectPosition("app", "jobs", 1, "old")
 	f.run(0, "share-groups --reset-offsets --group senders --topic mail --to-earliest --execute")
 	f.expectShared("senders", []string{"mail"}, "mail-0@0", "mail-0@1")
-	f.finish(0, "--execute", "of 2 topics")
+	f.finish(0, "--execute --yes", "of 2 topics")
 }
 
 // expectShared joins a share group, and expects its first records, in sorted order.

@@ -40,7 +40,7 @@ func TestUntilUndoesDeletionsAndSettings(t *testing.T) {
 		weir configs --bootstrap-server $SERVERS --alter --topic orders --add-config flush.messages=7
 		weir schema delete orders-value --yes --permanent -b $SERVERS; ` + backUp)
 
-	restore := "weir restore --from backup --execute --until " + mistake.Format(time.RFC3339Nano)
+	restore := "weir restore --from backup --execute --yes --until " + mistake.Format(time.RFC3339Nano)
 	expectPast := func(orders string) {
 		t.Helper()
 		sh.await(`weir consume `+orders+` -b $SERVERS; weir consume payments -b $SERVERS`, "1\n2\n3\n5\n6\npaid")

@@ -39,7 +39,7 @@ func restoreLostRelease(r *release) {
 		"--set=clusterId=QOfnZcV2QUOKkeBBK4RQ4Q,backup.paused=true,backup.to="+url)
 	r.awaitPods()
 	r.awaitInBackupPod("QOfnZcV2QUOKkeBBK4RQ4Q", "cluster", "cluster-id")
-	r.must(r.runInBackupPod(topic, "restore", "--from", url, "--execute"))
+	r.must(r.runInBackupPod(topic, "restore", "--from", url, "--execute", "--yes"))
 	r.must(r.runInBackupPod("precious", "consume", topic))
 
 	r.must(r.upgrade("--set=backup.paused=false,backup.to=/backup/second"))
