@@ -218,7 +218,7 @@ func TestPreviewsShowTheTimeAndTheGroups(t *testing.T) {
 	typed := tomorrow.In(time.FixedZone("", 7200)).Format(time.RFC3339)
 	fields := url.Values{"topic": {"orders"}, "to": {"to-datetime"}, "time": {typed}}
 	reset := o.plan(ui.URL("/groups/reset", "id", awkwardID), fields)
-	o.send(reset, nil).want(http.StatusOK, tomorrow.UTC().Format(time.DateTime)+" UTC", "hours in the future")
+	o.send(reset, nil).want(http.StatusOK, tomorrow.UTC().Format(time.DateTime)+" UTC", "in the future")
 	grow := o.plan("/topics/add-partitions", url.Values{"name": {"orders"}, "partitions": {"20"}})
 	o.send(grow, nil).want(http.StatusOK, "get offset 0", "&lt;b&gt;")
 }

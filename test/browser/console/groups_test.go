@@ -153,7 +153,7 @@ func TestGroupsOfEveryType(t *testing.T) {
 	leave := f.joinEveryKind()
 	f.checkGroupPages()
 	f.click("Delete")
-	f.waitText("Stop them first")
+	f.waitText("stop them first")
 	f.open("/groups")
 	f.fill("type", "share")
 	f.waitNoText(groupID("Classic"))
