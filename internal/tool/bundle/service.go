@@ -3,8 +3,10 @@ package bundle
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/user"
+	"slices"
 	"strconv"
 	"syscall"
 
@@ -53,7 +55,12 @@ func (s service) makeDir(dir string) error {
 	if err := format.MakeDir(vfs.OS(), dir); err != nil || !s.isPackaged {
 		return err
 	}
-	return os.Chown(dir, s.uid, s.gid)
+	// Root gives away neither somebody's files, nor the target of a link that the service could have made.
+	entries, err := os.ReadDir(dir)
+	if err != nil || slices.ContainsFunc(entries, func(entry fs.DirEntry) bool { return !entry.IsDir() }) {
+		return err
+	}
+	return os.Lchown(dir, s.uid, s.gid)
 }
 
 // runAs gives the service the files that a function creates, and shows that the service can reach them.
