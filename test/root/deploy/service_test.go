@@ -30,6 +30,13 @@ func TestService(t *testing.T) {
 	})
 }
 
+func TestFirstCluster(t *testing.T) {
+	t.Parallel()
+	f := newFiles(t)
+	f.addDist(t)
+	newRig(t, f, "cluster.sh").runCases(t, "first_cluster")
+}
+
 // cutPowerUnderWrites returns the values whose acknowledgements left the guest before the cut.
 func cutPowerUnderWrites(t *testing.T, r rig) []string {
 	t.Helper()
