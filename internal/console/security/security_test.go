@@ -102,6 +102,7 @@ func TestQuotaChanges(t *testing.T) {
 	const key = "producer_byte_rate"
 	c.Expect(c.Post(setQuotaPath, "key", key, "value", "1"), "Check your input")
 	c.Expect(c.Post(setQuotaPath, "ip", "127.0.0.9", "key", key, "value", "1"), "an IP address has the quota")
+	c.Expect(c.Post(setQuotaPath, "user", "a", "key", key, "value", "1.5"), "Check your input") // the cluster refuses
 	c.Expect(c.Post(setQuotaPath, "user", "a", "key", key, "value", "NaN"), "takes a number above 0")
 	c.Expect(c.Post(setQuotaPath, "user-default", "1", "key", key, "value", "1"), "This limits everyone", typeName)
 

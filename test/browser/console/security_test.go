@@ -58,6 +58,16 @@ func TestNewUserCanProduce(t *testing.T) {
 	f.pasteCommand()
 	f.reloadUntil("/security/quotas", "shop", "producer_byte_rate")
 
+	f.open("/security/users?q=shop")
+	f.click("Delete")
+	f.waitText("These ACLs and quotas stay", "ALLOW User:shop WRITE on topic orders")
+	f.click("Delete its ACLs and quotas too")
+	f.waitText("These ACLs and quotas are deleted too")
+	f.screenshot("user-delete")
+	f.confirm("shop")
+	f.waitText("User shop was deleted.")
+	f.reloadUntil("/security/quotas", "No quotas")
+
 	f.open("/brokers/broker?id=1")
 	f.click("Configuration")
 	f.waitText("(hidden)")

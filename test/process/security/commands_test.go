@@ -98,6 +98,7 @@ func checkAccessCommands(c commandLine) {
 	c.expect("quota list --user bob -o json", 0, `^\[\]$`)
 
 	c.expect("user delete alice alicia -y", 1, "no SCRAM user")
+	c.expect("user delete alice --purge", 1, "are deleted too.*producer_byte_rate 2 MB/s for user alice.*add --yes")
 	c.expect("user delete alice -y", 0, "Deleted user alice")
 	c.expect("user list", 0, "MECHANISMS admin SCRAM-SHA-512 node")
 }
