@@ -49,17 +49,17 @@ func (a autoCreator) create(ctx context.Context, topics []kmsg.CreateTopicsReque
 	return failed
 }
 
-// CheckRoom returns why the nodes lack the memory to create a topic automatically for a client.
-type CheckRoom func(client quorum.Origin, topic kmsg.CreateTopicsRequestTopic) error
+// CheckMemory returns why the nodes lack the memory to create a topic automatically for a client.
+type CheckMemory func(client quorum.Origin, topic kmsg.CreateTopicsRequestTopic) error
 
-// refuseWithoutRoom returns the topics that CheckRoom refuses.
-func (m *Metadata) refuseWithoutRoom(client quorum.Origin, topics []kmsg.CreateTopicsRequestTopic) failures {
+// refuseWithoutMemory returns the topics that CheckMemory refuses.
+func (m *Metadata) refuseWithoutMemory(client quorum.Origin, topics []kmsg.CreateTopicsRequestTopic) failures {
 	failed := failures{}
-	if m.CheckRoom == nil {
+	if m.CheckMemory == nil {
 		return failed
 	}
 	for _, topic := range topics {
-		if err := m.CheckRoom(client, topic); err != nil {
+		if err := m.CheckMemory(client, topic); err != nil {
 			failed[topic.Topic] = refuse(kerr.PolicyViolation, err.Error())
 		}
 	}

@@ -95,7 +95,7 @@ type Node struct {
 	AutoCreateTopics bool                     // auto.create.topics.enable
 	CreatedTopics    NewTopic                 // see Metadata
 	FindReserved     FindReserved             // see Metadata
-	CheckRoom        CheckRoom                // see Metadata
+	CheckMemory      CheckMemory              // see Metadata
 	FetchMaxBytes    int                      // fetch.max.bytes
 	SessionSlots     int                      // max.incremental.fetch.session.cache.slots
 	MaxPartitions    int32                    // max.request.partition.size.limit
@@ -127,7 +127,7 @@ func (n *Node) BrokerTable() *Table {
 			Images: n.Images, Controller: n.Controller, ClusterID: n.ClusterID, Gone: n.Gone, Doubted: n.Doubted, FindReserved: n.FindReserved,
 			AutoCreate: n.AutoCreateTopics, Created: n.CreatedTopics, Internal: []InternalTopic{n.GroupTopic, n.TxnTopic, n.ShareStateTopic},
 			Clock: n.Clock, Logger: n.Logger, FailureLines: loggers.NewLimiter(1, 1/createFailureLogInterval.Seconds()),
-			Waits: n.Waits, Moving: n.Moving, NodeID: n.NodeID, Ping: n.Ping, CheckRoom: n.CheckRoom,
+			Waits: n.Waits, Moving: n.Moving, NodeID: n.NodeID, Ping: n.Ping, CheckMemory: n.CheckMemory,
 		},
 		&DescribeTopicPartitions{Images: n.Images, MaxPartitions: n.MaxPartitions},
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},

@@ -50,7 +50,7 @@ type Metadata struct {
 	AutoCreate bool
 	// FindReserved is called only while the cluster has links. It may be nil.
 	FindReserved FindReserved
-	CheckRoom    CheckRoom // may be nil
+	CheckMemory  CheckMemory // may be nil
 	// Created is the form of topics that are created so, and Internal that of
 	// internal topics that clients may ask for first.
 	Created  NewTopic
@@ -248,7 +248,7 @@ func (m *Metadata) createWithLeaders(
 ) failures {
 	names := listTopicNames(topics)
 	failed := m.refuseReserved(ctx, names)
-	maps.Copy(failed, m.refuseWithoutRoom(creator.client, topics))
+	maps.Copy(failed, m.refuseWithoutMemory(creator.client, topics))
 	topics = slices.DeleteFunc(topics, func(t kmsg.CreateTopicsRequestTopic) bool { return failed[t.Topic] != nil })
 	maps.Copy(failed, creator.create(ctx, topics))
 	for _, name := range names {

@@ -27,7 +27,7 @@ func TestTopicWithoutRoomIsNotCreatedAndItsClientMayWait(t *testing.T) {
 				r.addLedTopic(name)
 				return 0
 			}),
-			CheckRoom: func(_ quorum.Origin, topic kmsg.CreateTopicsRequestTopic) error {
+			CheckMemory: func(_ quorum.Origin, topic kmsg.CreateTopicsRequestTopic) error {
 				if topic.Topic == "large" {
 					return errors.New("no room")
 				}

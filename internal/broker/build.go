@@ -181,7 +181,7 @@ func (b *Broker) openNetwork() error {
 	node.Remote, node.Reports, node.FindReserved = b.tiering.reader, b.reports(), b.mirroring.links.FindReserved
 	node.Gone, node.Doubted, node.Throttle = served.Gone, served.Doubted, b.replicas.LeaderThrottle()
 	node.Waits = b.waits
-	node.Ping, node.CheckRoom = b.pinger.Ping, b.checkRoom
+	node.Ping, node.CheckMemory = b.pinger.Ping, b.checkMemory
 	node.CutOff = api.CutOff{NodeID: n.NodeID, PossibleSuccessors: b.cutOff.PossibleSuccessors}
 	node.Moving = b.replicas.MovingTopics
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself

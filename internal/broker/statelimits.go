@@ -28,6 +28,6 @@ func newStateLimits(set *limit.Set, s *config.Static, n *config.Node) stateLimit
 	return l
 }
 
-func (b *Broker) checkRoom(client quorum.Origin, topic kmsg.CreateTopicsRequestTopic) error {
+func (b *Broker) checkMemory(client quorum.Origin, topic kmsg.CreateTopicsRequestTopic) error {
 	return b.state.partitions.CheckAutomatic(b.image(), b.listVoters(), client, topic)
 }

@@ -21,9 +21,9 @@ const refusalKey = "weir.disk.growth.refusal.enable"
 // roomRefresh is how often a disk with suspects asks other brokers for their room.
 const roomRefresh = time.Second
 
-// runaways drives a disk's runaway.Judge. Only judgeTopics uses it, except for refused.
+// runaways drives a disk's runaway.Guard. Only judgeTopics uses it, except for refused.
 type runaways struct {
-	judge    runaway.Judge
+	guard    runaway.Guard
 	next     time.Time
 	suspects int
 	since    time.Time                // of the first reading with suspects
@@ -35,8 +35,8 @@ type runaways struct {
 func (d *disk) judgeTopics(now time.Time, free, total uint64) bool {
 	s := &d.runaways
 	room := findRoom(free, total)
-	if !d.m.Effective().Bool(refusalKey) || !s.judge.NeedsReading(int64(total), room) {
-		s.judge = runaway.Judge{}
+	if !d.m.Effective().Bool(refusalKey) || !s.guard.NeedsReading(int64(total), room) {
+		s.guard = runaway.Guard{}
 		s.refuses = false
 		d.restrict(nil, runaway.Disk{})
 		return false
@@ -47,7 +47,7 @@ func (d *disk) judgeTopics(now time.Time, free, total uint64) bool {
 		reading := d.readGrowth(replicas)
 		reading.Total = int64(total)
 		reading.Room = room
-		verdicts := s.judge.Step(now.Sub(d.m.began).Milliseconds(), reading)
+		verdicts := s.guard.Step(now.Sub(d.m.began).Milliseconds(), reading)
 		if s.suspects == 0 {
 			s.since = now
 		}
@@ -95,7 +95,7 @@ func (d *disk) readGrowth(replicas []*partition.Replica) (reading runaway.Disk) 
 			Partition: r.ID(), Size: size, Written: written, HasDeleted: log.LocalStart() > 0,
 			InSync: p != nil && slices.Contains(p.ISR, d.o.NodeID),
 		}
-		if t.Retention.Ms >= 0 && d.runaways.judge.NeedsExpired(t.ID) {
+		if t.Retention.Ms >= 0 && d.runaways.guard.NeedsExpired(t.ID) {
 			replica.Expired = d.measureExpired(r, t.Retention.Ms)
 		}
 		t.Replicas = append(t.Replicas, replica)

@@ -49,7 +49,7 @@ func TestRetentionWarningHasItsTime(t *testing.T) {
 	c.Topics[0].Cleanup = admin.Cleanup{Delete: true, RetentionMs: week, RetentionBytes: -1}
 	c.setLog(Log{Expiring: 20, Oldest: c.Now.Add(-165 * time.Hour)})
 	first := lag.Record{Offset: 5, TimestampMs: time.Now().Add(-160 * time.Hour).UnixMilli(), Found: true}
-	retention := lag.Retention{Known: true, Deletes: true, Ms: week, Bytes: -1}
+	retention := lag.Expiry{Known: true, Deletes: true, Ms: week, Bytes: -1}
 	c.readOnce(5).Times = map[client.Partition]lag.Times{
 		part(0): lag.Measure(lag.Backlog{First: first, End: 100}, retention, first.TimestampMs+160*3_600_000),
 	}

@@ -95,8 +95,8 @@ type node struct {
 	in, out float64
 }
 
-// Judge answers the three questions. It takes time in proportion to the replicas, plus the square of the disks.
-func Judge(c *Cluster, o Options) Report {
+// Assess answers the three questions. It takes time in proportion to the replicas, plus the square of the disks.
+func Assess(c *Cluster, o Options) Report {
 	m := &model{Cluster: c, Options: o, byID: map[int32]*node{}}
 	for i, b := range c.Brokers {
 		n := &node{Broker: b, index: i}

@@ -154,6 +154,6 @@ func (m *model) describeVolume(v *volume) Disk {
 	for _, dir := range v.dirs {
 		d.Dirs = append(d.Dirs, dir.Path)
 	}
-	d.Fits = judge(d.AfterGrowth/d.Size, 1-m.Headroom, m.report.IsLowerBound)
+	d.Fits = compareWithLimit(d.AfterGrowth/d.Size, 1-m.Headroom, m.report.IsLowerBound)
 	return d
 }

@@ -45,7 +45,7 @@ func TestElectsAsTheControllerDoes(t *testing.T) {
 		for _, leader := range isr {
 			p.Leader, p.ISR = leader, isr
 			got := image.NoLeader
-			if survivor := Judge(c, Options{}).lossOf(leader).Survivor; survivor.After > 0 {
+			if survivor := Assess(c, Options{}).lossOf(leader).Survivor; survivor.After > 0 {
 				got = survivor.Broker
 			}
 			want := standing.NextLeader(img, &image.Partition{Leader: leader, Replicas: replicas, ISR: isr})

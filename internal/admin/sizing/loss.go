@@ -158,7 +158,7 @@ func (m *model) judgeLoss(zone string, lost []*node, affected []*part, writesNow
 		}
 	}
 	loss.Network = figureIf(m.Network > 0 && loss.Survivor != nil, peak/m.Network)
-	loss.NetworkFits = judge(loss.Network, 1, m.lacksTraffic())
+	loss.NetworkFits = compareWithLimit(loss.Network, 1, m.lacksTraffic())
 	m.rebuild(&loss, then, affected)
 	return loss
 }

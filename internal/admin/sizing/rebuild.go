@@ -88,7 +88,7 @@ func (m *model) rebuild(loss *Loss, o outage, affected []*part) {
 	case loss.Rebuilt == 0 && !m.LacksState:
 		loss.RebuiltFits = Yes
 	default:
-		loss.RebuiltFits = judge(loss.Fullest, 1-m.Headroom, m.report.IsLowerBound)
+		loss.RebuiltFits = compareWithLimit(loss.Fullest, 1-m.Headroom, m.report.IsLowerBound)
 	}
 }
 

@@ -38,8 +38,8 @@ const (
 	Unknown Verdict = "unknown"
 )
 
-// judge compares a figure with its limit. A lower bound can show only that the limit is exceeded.
-func judge(f Figure, limit float64, isLowerBound bool) Verdict {
+// compareWithLimit compares a figure with its limit. A lower bound can show only that the limit is exceeded.
+func compareWithLimit(f Figure, limit float64, isLowerBound bool) Verdict {
 	switch {
 	case float64(f) > limit:
 		return No

@@ -85,7 +85,7 @@ func TestFutureSizes(t *testing.T) {
 			c := newCluster("")
 			c.Topics["t"] = x.topic
 			c.add(100, x.rate, 1)
-			r := Judge(c, Options{Growth: 1})
+			r := Assess(c, Options{Growth: 1})
 			expect(t, "limit", r.Topics[0].Limit, x.limit)
 			expect(t, "at retention", r.Disks[0].AtRetention, x.atRetention)
 			expect(t, "after growth", r.Disks[0].AfterGrowth, x.afterGrowth)
@@ -102,15 +102,15 @@ func TestDirectories(t *testing.T) {
 	}
 	// Broker 1 has two disks that are evenly filled. Broker 2 has two directories on one disk, beside other files.
 	c.Brokers[1].Dirs[0].Free, c.Brokers[1].Dirs[1].Free = 750, 750
-	r := Judge(c, Options{})
+	r := Assess(c, Options{})
 	expect(t, "disks", len(r.Disks), 4)
 	expect(t, "own disk", r.diskOf(1, "/b").AtRetention, 300)
 	expect(t, "shared disk", r.diskOf(2, "/a").AtRetention, 650)
 	busy := newCluster("")
 	busy.Brokers[0].Dirs = []Dir{newDir("/a", 1e12), newDir("/b", 1e12)}
 	busy.Brokers[0].Dirs[1].Free -= 50e6
-	expect(t, "written between the readings", len(Judge(busy, Options{}).Disks), 1)
-	expect(t, "stated capacity", Judge(c, Options{Capacity: 5000}).diskOf(2, "/a").AtRetention, 600)
+	expect(t, "written between the readings", len(Assess(busy, Options{}).Disks), 1)
+	expect(t, "stated capacity", Assess(c, Options{Capacity: 5000}).diskOf(2, "/a").AtRetention, 600)
 }
 
 func TestMovesCountWhereTheyEnd(t *testing.T) {
@@ -119,7 +119,7 @@ func TestMovesCountWhereTheyEnd(t *testing.T) {
 	p := c.add(100, 30, 1, 3)
 	p.Replicas, p.Adding, p.Removing = []int32{2, 3, 1}, []int32{2}, []int32{1}
 	c.Brokers[2].Dirs[0].Copies[p.ID] = 0
-	r := Judge(c, Options{})
+	r := Assess(c, Options{})
 	expect(t, "old broker", r.diskOf(1, "/a").AtRetention, 0)
 	expect(t, "new broker", r.diskOf(2, "/a").AtRetention, 300)
 	expect(t, "old directory", r.diskOf(3, "/b").AtRetention, 0)
@@ -131,11 +131,11 @@ func TestBusiestSurvivor(t *testing.T) {
 	c.add(0, 10, 1, 2, 3)
 	c.add(0, 4, 2, 3, 4)
 	c.add(0, 5, 3, 4, 1)
-	expect(t, "next replica", *Judge(c, Options{}).lossOf(1).Survivor, Survivor{2, 4, 14})
+	expect(t, "next replica", *Assess(c, Options{}).lossOf(1).Survivor, Survivor{2, 4, 14})
 	c.Brokers[1].IsDrained = true
-	expect(t, "drained", *Judge(c, Options{}).lossOf(1).Survivor, Survivor{3, 5, 15})
+	expect(t, "drained", *Assess(c, Options{}).lossOf(1).Survivor, Survivor{3, 5, 15})
 	c.Brokers[1].IsDrained, c.Partitions[0].ISR = false, []int32{1, 3}
-	expect(t, "out of sync", *Judge(c, Options{}).lossOf(1).Survivor, Survivor{3, 5, 15})
+	expect(t, "out of sync", *Assess(c, Options{}).lossOf(1).Survivor, Survivor{3, 5, 15})
 }
 
 func TestWritesAfterALoss(t *testing.T) {
@@ -164,7 +164,7 @@ func TestWritesAfterALoss(t *testing.T) {
 		c := newCluster("a", "a", "b", "c")
 		c.add(0, 10, 1, 2, 3)
 		x.change(c)
-		expect(t, name, Judge(c, Options{}).lossOf(x.lost...).WritesGoOn, x.want)
+		expect(t, name, Assess(c, Options{}).lossOf(x.lost...).WritesGoOn, x.want)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestWritesThatDependOnSomethingUnseen(t *testing.T) {
 		c.Voters = []int32{1, 3, 4}
 		c.add(0, 10, 1, 3, 4)
 		x.change(c)
-		loss := Judge(c, Options{}).lossOf(1, 2)
+		loss := Assess(c, Options{}).lossOf(1, 2)
 		expect(t, name, loss.Condition, x.want)
 		expect(t, name, loss.WritesGoOn == Yes, x.want == "")
 	}
@@ -215,7 +215,7 @@ func TestRebuild(t *testing.T) {
 		c := newCluster("a", "a", "b", "c", "c")
 		c.add(10, 60, 1, 3, 4)
 		x.change(c)
-		loss := Judge(c, Options{}).lossOf(1)
+		loss := Assess(c, Options{}).lossOf(1)
 		expect(t, name, loss.RebuiltFits, x.want)
 		expect(t, name, loss.Stranded, x.stranded)
 	}
@@ -226,7 +226,7 @@ func TestRebuildSpreadsEvenly(t *testing.T) {
 	for range 100 {
 		c.add(5, 0, 1)
 	}
-	if fullest := Judge(c, Options{}).lossOf(1).Fullest; math.Abs(float64(fullest)-0.05) > 1e-9 {
+	if fullest := Assess(c, Options{}).lossOf(1).Fullest; math.Abs(float64(fullest)-0.05) > 1e-9 {
 		t.Error(fullest)
 	}
 }
@@ -234,15 +234,15 @@ func TestRebuildSpreadsEvenly(t *testing.T) {
 func TestNetwork(t *testing.T) {
 	c := newCluster("", "", "")
 	c.add(0, 10, 1, 2, 3)
-	expect(t, "not given", Judge(c, Options{}).lossOf(1).Network.IsKnown(), false)
-	expect(t, "reads unknown", Judge(c, Options{Network: 20}).lossOf(1).NetworkFits, Unknown)
-	expect(t, "too busy without them", Judge(c, Options{Network: 9}).lossOf(1).NetworkFits, No)
+	expect(t, "not given", Assess(c, Options{}).lossOf(1).Network.IsKnown(), false)
+	expect(t, "reads unknown", Assess(c, Options{Network: 20}).lossOf(1).NetworkFits, Unknown)
+	expect(t, "too busy without them", Assess(c, Options{Network: 9}).lossOf(1).NetworkFits, No)
 	c.Reads = map[string]float64{"t": 30}
-	expect(t, "measured reads", Judge(c, Options{Network: 20}).lossOf(1).Network, 2)
-	expect(t, "stated reads", Judge(c, Options{Network: 20, Consumers: new(1.0)}).lossOf(1).NetworkFits, Yes)
-	expect(t, "brokers", Judge(c, Options{Network: 10}).Need.Brokers, 5)
+	expect(t, "measured reads", Assess(c, Options{Network: 20}).lossOf(1).Network, 2)
+	expect(t, "stated reads", Assess(c, Options{Network: 20, Consumers: new(1.0)}).lossOf(1).NetworkFits, Yes)
+	expect(t, "brokers", Assess(c, Options{Network: 10}).Need.Brokers, 5)
 	c.LacksReads = true
-	expect(t, "some reads unknown", Judge(c, Options{Network: 100}).lossOf(1).NetworkFits, Unknown)
+	expect(t, "some reads unknown", Assess(c, Options{Network: 100}).lossOf(1).NetworkFits, Unknown)
 }
 
 func TestNeedAndRemoval(t *testing.T) {
@@ -270,7 +270,7 @@ func TestNeedAndRemoval(t *testing.T) {
 		c.add(10, 10, 1, 2, 3)
 		c.add(10, 10, 4, 5, 6)
 		x.change(c)
-		need := Judge(c, Options{Failures: 1}).Need
+		need := Assess(c, Options{Failures: 1}).Need
 		expect(t, name, need.Brokers, x.brokers)
 		expect(t, name, need.CanRemove, x.remove)
 	}
@@ -280,7 +280,7 @@ func TestRemovalKeepsEveryZone(t *testing.T) {
 	c := newCluster("a", "a", "b", "c")
 	c.add(10, 10, 1, 3, 4)
 	c.Voters = []int32{1, 2, 9} // which makes the others the first choice
-	if need := Judge(c, Options{}).Need; need.CanRemove != Yes || need.Removable > 2 {
+	if need := Assess(c, Options{}).Need; need.CanRemove != Yes || need.Removable > 2 {
 		t.Errorf("%+v", need)
 	}
 }
@@ -289,7 +289,7 @@ func TestDrainedBrokerIsNoSpare(t *testing.T) {
 	c := newCluster("", "", "", "")
 	c.add(10, 10, 1, 2)
 	c.Brokers[3].IsDrained, c.Voters = true, []int32{4, 8, 9} // which makes the others the first choice
-	need := Judge(c, Options{Failures: 2}).Need
+	need := Assess(c, Options{Failures: 2}).Need
 	expect(t, "brokers", need.Brokers, 3)
 	expect(t, "removable", need.Removable, 4)
 }
@@ -297,14 +297,14 @@ func TestDrainedBrokerIsNoSpare(t *testing.T) {
 func TestBrokerOfHiddenTopicsIsNotEmpty(t *testing.T) {
 	c := newCluster("", "")
 	c.LacksState = true
-	expect(t, "rebuilt replicas", Judge(c, Options{}).lossOf(1).RebuiltFits, Unknown)
+	expect(t, "rebuilt replicas", Assess(c, Options{}).lossOf(1).RebuiltFits, Unknown)
 }
 
 func TestNothingMeasuredIsNotZero(t *testing.T) {
 	c := newCluster("", "")
 	p := c.add(0, 0, 1, 2)
 	p.HasSize, p.HasRate, c.Brokers[0].Dirs, c.Brokers[1].Dirs = false, false, nil, nil
-	r := Judge(c, Options{Capacity: 1000, Network: 10})
+	r := Assess(c, Options{Capacity: 1000, Network: 10})
 	text, err := json.Marshal([]any{r.Total, r.Topics, r.Disks, r.Reads})
 	if err != nil || strings.Contains(string(text), ":0") || r.Need.Brokers != 0 || r.lossOf(1).Survivor != nil {
 		t.Errorf("%v %s %+v", err, text, r)
@@ -326,7 +326,7 @@ func BenchmarkJudge(b *testing.B) {
 				c.add(r.Int64N(1e6), int64(1000*math.Exp(2*r.NormFloat64())), replica(0), replica(1), replica(2))
 			}
 			for b.Loop() {
-				Judge(c, Options{Growth: 0.5, Network: 1e9})
+				Assess(c, Options{Growth: 0.5, Network: 1e9})
 			}
 			if took := b.Elapsed() / time.Duration(b.N); took > 10*time.Second {
 				b.Errorf("it took %v", took)

@@ -14,23 +14,30 @@ import (
 //   - by at most peakTrust times the bytes by which it has passed its earlier peak, so that a burst or a cycle predicts
 //     little.
 //
-// A runaway is thus announced when it has taken about a third of the room that it found.
+// Three figures decide how early a forecast comes; raising a trust makes it earlier, and false ones more frequent.
 const (
-	timeTrust, peakTrust = 3, 1.8
-	// On the first day, a nightly job has no earlier peak yet.
-	firstDayMs, firstDayPeakTrust = 26 * 3600_000, 1.2
+	// timeTrust keeps a forecast from reaching much further than its evidence.
+	timeTrust = 3
+	// peakTrust announces a runaway once it has taken 1/(1+peakTrust) of the room that it found: a third.
+	peakTrust = 2
+	// firstDayPeakTrust makes that 45 % after a start, because a nightly job has no earlier peak yet.
+	firstDayPeakTrust = 1.2
+)
 
+// These limit what is examined and reported.
+const (
+	horizonMs        = 7 * dayMs
+	firstDayMs       = 26 * 3600_000 // a day, and the length of a nightly job
 	shortestPeriodMs = 12_000
 	minReadings      = 4
-	horizonMs        = 7 * dayMs
+	maxNamed         = 10
 
 	// tolerance is the multiple of its ceiling that a topic may hold while its retention counts as working.
 	tolerance = 1.1
-
-	maxNamed = 10
-	// minShare is the least growth of a named topic, as a part of the largest.
-	minShare = 0.05
 )
+
+// These divisors say when one amount is negligible beside another, and when it is a clear part of it.
+const negligible, clearPart = 20, 4
 
 // Forecast returns the forecast for a disk of the given bytes, of which room are left for records.
 func (h *History) Forecast(total, room int64) Forecast {
@@ -47,7 +54,7 @@ func (h *History) Forecast(total, room int64) Forecast {
 	lasting := room + h.measureBriefUse()
 	// A topic that was trimmed after it had filled the disk is expected to reach only its earlier peak, just short of
 	// the end. That must be enough for a warning.
-	margin := min(lasting/10, total/40)
+	margin := lasting / 10
 	var trends []trend
 	for _, periodMs := range h.listPeriods() {
 		// A longer period measures better, unless the growth has clearly quickened since.
@@ -248,7 +255,7 @@ func (f *Forecast) nameTopics(trends []trend) {
 			Topic: t.topic.Name, Size: t.topic.Size, Grown: int64(t.grown),
 			StoppedMs: t.stoppedMs, IsSettled: t.isSettled,
 		}
-		if i < maxNamed && t.weight >= minShare*max(trends[0].weight, float64(f.OtherFiles)) {
+		if i < maxNamed && t.weight >= max(trends[0].weight, float64(f.OtherFiles))/negligible {
 			f.Growing = append(f.Growing, g)
 		} else {
 			f.Others.add(g)

@@ -61,6 +61,21 @@ func TestTimeAtHalfOfTheWay(t *testing.T) {
 	}
 }
 
+// The manual gives these parts.
+func TestWhenTheForecastComes(t *testing.T) {
+	for beginMs, want := range map[int64]float64{0: 0.45, 2 * dayMs: 1.0 / 3} {
+		d := newDisk(newTopic("debug", steadily(fillsIn(10*hourMs)).from(beginMs)))
+		d.run(beginMs)
+		found := d.room()
+		for d.room() > 0 && d.forecast().FullInMs == 0 {
+			d.step()
+		}
+		if taken := 1 - float64(d.room())/float64(found); math.Abs(taken-want) > 0.05 {
+			t.Errorf("after %d hours: the forecast came at %.2f of the room, want %.2f", beginMs/hourMs, taken, want)
+		}
+	}
+}
+
 func TestNoWarning(t *testing.T) {
 	compacted := newTopic("prices", steadily(fillsIn(2*dayMs)))
 	compacted.keys = 300 * gb

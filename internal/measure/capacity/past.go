@@ -8,16 +8,6 @@ import (
 // graceMs keeps a stopped topic the cause, so that an operator who has limited its writer gets the next steps.
 const graceMs = 3600_000
 
-// These are divisors.
-const (
-	// A topic has stopped if it needed more than a stoppedPart of the period for the lastPart of its growth.
-	lastPart, stoppedPart = 20, 4
-	// With less than a scarcePart of the volume left, the disk may be what has stopped a topic.
-	scarcePart = 20
-	// Retention has levelled a topic that was sent another turnoverPart of its growth, and did not grow by it.
-	turnoverPart = 4
-)
-
 // explainPast says what took the last space of a disk that has no forecast.
 func (h *History) explainPast(total, room int64) Forecast {
 	nowMs := h.total.last().atMs
@@ -26,7 +16,7 @@ func (h *History) explainPast(total, room int64) Forecast {
 	f.OtherFiles = max((now.size-from.size)-(now.written-from.written), 0)
 	trends := h.listTrends(nowMs, f.PeriodMs)
 	for i := range trends {
-		h.judgeTrend(&trends[i], f.PeriodMs, total, room)
+		h.classifyTrend(&trends[i], f.PeriodMs, total, room)
 	}
 	f.nameTopics(trends)
 	return f
@@ -48,21 +38,24 @@ func (h *History) findRecentGrowth(total int64) point {
 	return from
 }
 
-// judgeTrend finds out whether a topic has stopped, and whether it is settled.
-func (h *History) judgeTrend(t *trend, periodMs, total, room int64) {
+// classifyTrend finds out whether a topic has stopped, and whether it is settled.
+func (h *History) classifyTrend(t *trend, periodMs, total, room int64) {
 	now := t.topic.last()
-	arrival := t.topic.findArrival(now.atMs-periodMs+1, float64(now.size)-t.grown/lastPart)
-	if sinceMs := now.atMs - arrival.atMs; sinceMs > periodMs/stoppedPart {
+	// It has stopped if the last bit of its growth took a clear part of the period.
+	arrival := t.topic.findArrival(now.atMs-periodMs+1, float64(now.size)-t.grown/negligible)
+	if sinceMs := now.atMs - arrival.atMs; sinceMs > periodMs/clearPart {
 		t.stoppedMs = sinceMs
 	}
-	hasLevelled := t.fillsRetention() && float64(now.written-arrival.written) > t.grown/turnoverPart
+	// Retention has levelled a topic that was sent more, and did not grow by it.
+	hasLevelled := t.fillsRetention() && float64(now.written-arrival.written) > t.grown/clearPart
 	willLevel := t.stoppedMs == 0 && t.room() <= float64(room)
 	t.isSettled = hasLevelled || willLevel
 
 	peak := h.volume.findPeak(now.atMs-periodMs, arrival.atMs)
 	roomThen := float64(room + h.volume.last().size - peak)
-	if roomThen > float64(total/scarcePart) {
-		isCycle := t.topic.measureExcess(periodMs) < t.grown/lastPart
+	// With hardly any room left, the disk may be what has stopped the topic.
+	if roomThen > float64(total/negligible) {
+		isCycle := t.topic.measureExcess(periodMs) < t.grown/negligible
 		isSlow := t.grown/float64(periodMs)*horizonMs < roomThen
 		t.isSettled = t.isSettled || t.stoppedMs > graceMs || isCycle || isSlow
 	}

@@ -59,8 +59,8 @@ type Times struct {
 // CaughtUp returns the times of a group for which no record waits.
 func CaughtUp() Times { return Times{Age{Quality: Complete}, Deadline{Quality: Complete}} }
 
-// Retention is a topic's policy. A negative limit is none.
-type Retention struct {
+// Expiry is when a topic deletes records. A negative limit is none.
+type Expiry struct {
 	Known   bool
 	Deletes bool // cleanup.policy includes delete
 	Ms      int64
@@ -68,7 +68,7 @@ type Retention struct {
 }
 
 // LimitsSize reports whether a deadline depends on the size of the log.
-func (r Retention) LimitsSize() bool { return r.Deletes && r.Bytes >= 0 }
+func (r Expiry) LimitsSize() bool { return r.Deletes && r.Bytes >= 0 }
 
 const (
 	// minTimestampMs is in 1973. Smaller timestamps are missing, or count seconds or something else.
@@ -83,7 +83,7 @@ const (
 )
 
 // Measure returns the times of a backlog.
-func Measure(b Backlog, r Retention, nowMs int64) Times {
+func Measure(b Backlog, r Expiry, nowMs int64) Times {
 	waits := b.First.Offset < b.End
 	var age Age
 	if ts := b.First.TimestampMs; waits && b.First.Found && ts >= minTimestampMs && ts <= nowMs+maxSkewMs {
@@ -102,7 +102,7 @@ func Measure(b Backlog, r Retention, nowMs int64) Times {
 	return Times{age, earlier(deadlineByTime(age, r), deadlineBySize(b, age, r))}
 }
 
-func deadlineByTime(age Age, r Retention) Deadline {
+func deadlineByTime(age Age, r Expiry) Deadline {
 	switch {
 	case r.Ms < 0 || r.Ms > foreverMs:
 		return Deadline{Quality: Complete}
@@ -113,7 +113,7 @@ func deadlineByTime(age Age, r Retention) Deadline {
 }
 
 // deadlineBySize assumes that writes go on at their average rate since the first unread record.
-func deadlineBySize(b Backlog, age Age, r Retention) Deadline {
+func deadlineBySize(b Backlog, age Age, r Expiry) Deadline {
 	switch {
 	case r.Bytes < 0:
 		return Deadline{Quality: Complete}

@@ -24,7 +24,7 @@ func TestMeasure(t *testing.T) {
 	waiting := func(ageMs int64) Backlog {
 		return Backlog{First: Record{10, nowMs - ageMs, true}, End: 110, BytesPerOffset: 1000}
 	}
-	keep := func(ms, bytes int64) Retention { return Retention{Known: true, Deletes: true, Ms: ms, Bytes: bytes} }
+	keep := func(ms, bytes int64) Expiry { return Expiry{Known: true, Deletes: true, Ms: ms, Bytes: bytes} }
 	unsized := waiting(hourMs)
 	unsized.BytesPerOffset = 0
 	overtaken, lost := waiting(hourMs), Deadline{0, Lost, Complete}
@@ -32,7 +32,7 @@ func TestMeasure(t *testing.T) {
 	hourOld, never := Age{hourMs, Complete}, Deadline{Quality: Complete}
 	for name, c := range map[string]struct {
 		backlog   Backlog
-		retention Retention
+		retention Expiry
 		age       Age
 		deadline  Deadline
 	}{
@@ -44,8 +44,8 @@ func TestMeasure(t *testing.T) {
 		"a new burst":   {waiting(1), keep(-1, 400_000), Age{1, Complete}, Deadline{30_000, BySize, Complete}},
 		"no limits":     {waiting(hourMs), keep(-1, -1), hourOld, never},
 		"huge limits":   {waiting(hourMs), keep(math.MaxInt64, math.MaxInt64), hourOld, never},
-		"compacted":     {waiting(hourMs), Retention{Known: true, Ms: 1, Bytes: 1}, hourOld, never},
-		"no settings":   {waiting(hourMs), Retention{}, hourOld, Deadline{}},
+		"compacted":     {waiting(hourMs), Expiry{Known: true, Ms: 1, Bytes: 1}, hourOld, never},
+		"no settings":   {waiting(hourMs), Expiry{}, hourOld, Deadline{}},
 		"no size":       {unsized, keep(-1, 400_000), hourOld, Deadline{}},
 		"only the time": {unsized, keep(3*hourMs, 400_000), hourOld, Deadline{2 * hourMs, ByTime, Partial}},
 		"a fast clock":  {waiting(-1000), keep(-1, -1), Age{0, Complete}, never},
@@ -53,9 +53,9 @@ func TestMeasure(t *testing.T) {
 		"no timestamp":  {waiting(nowMs + 1), keep(hourMs, 1), Age{}, Deadline{}},
 		"in seconds":    {waiting(nowMs - nowMs/1000), keep(hourMs, -1), Age{}, Deadline{}},
 		"not found":     {Backlog{First: Record{Offset: 9}, End: 10}, keep(hourMs, -1), Age{}, Deadline{}},
-		"only markers":  {Backlog{First: Record{Offset: 10}, End: 10}, Retention{}, Age{0, Complete}, never},
+		"only markers":  {Backlog{First: Record{Offset: 10}, End: 10}, Expiry{}, Age{0, Complete}, never},
 		"lost":          {overtaken, keep(3*hourMs, -1), Age{hourMs, Partial}, lost},
-		"all lost":      {Backlog{Start: 10, First: Record{Offset: 10}, End: 10}, Retention{}, Age{}, lost},
+		"all lost":      {Backlog{Start: 10, First: Record{Offset: 10}, End: 10}, Expiry{}, Age{}, lost},
 	} {
 		if got := Measure(c.backlog, c.retention, nowMs); got != (Times{c.age, c.deadline}) {
 			t.Errorf("%s: got %+v, want %+v and %+v", name, got, c.age, c.deadline)

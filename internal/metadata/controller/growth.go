@@ -16,7 +16,7 @@ import (
 // growth is the goal of a survey for the growing topics.
 type growth struct {
 	factor int
-	room   room
+	memory freeMemory
 }
 
 // surveyGrowth removes the mark from the topics that have enough replicas, and asks for a plan if another can grow.
@@ -43,12 +43,12 @@ func (b *balanceStep) surveyGrowth(s Step) {
 	if !isNeeded || b.nowMs < b.growthRetryMs && containsAll(b.growthTried, open) {
 		return
 	}
-	g.room, b.growthTried = measureRoom(s, img), open
+	g.memory, b.growthTried = measureMemory(s, img), open
 	b.survey = &Survey{image: img, rate: b.o.Rate, growth: g}
 	b.res.Survey = b.survey
 	for broker := range img.Brokers() {
 		role := balance.Broker{ID: broker.ID, Role: balance.Closed}
-		if slices.Contains(open, broker.ID) && len(g.room.listFull(countReplicas(broker.ID))) == 0 {
+		if slices.Contains(open, broker.ID) && len(g.memory.listFull(countReplicas(broker.ID))) == 0 {
 			role.Role = balance.Open
 		}
 		if broker.Rack != nil {
@@ -89,8 +89,8 @@ func (g *growth) keepAllowed(img *image.Image, moves []balance.Move) (kept []bal
 	for _, m := range moves {
 		_, p, _ := findPartition(img, m.ID)
 		added := countReplicas(m.Adding()...)
-		if checkMove(img, p, m.To, true) == nil && len(g.room.listFull(added)) == 0 {
-			g.room.take(added)
+		if checkMove(img, p, m.To, true) == nil && len(g.memory.listFull(added)) == 0 {
+			g.memory.take(added)
 			kept = append(kept, m)
 		}
 	}

@@ -93,10 +93,10 @@ func (c *Core) addPartitions(s Step, img *image.Image, rt *kmsg.CreatePartitions
 	case rt.Assignment != nil && int(additional) != len(rt.Assignment):
 		return nil, refuse(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", additional, len(rt.Assignment))
 	}
-	free := measureRoom(s, img)
+	free := measureMemory(s, img)
 	parts, err := c.morePartitions(s, img, free, t, rt, int(additional))
 	if err == nil {
-		err = c.checkRoom(s, free, free.countGrowth(parts))
+		err = c.checkMemory(s, free, free.countGrowth(parts))
 	}
 	if err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func (c *Core) addPartitions(s Step, img *image.Image, rt *kmsg.CreatePartitions
 }
 
 func (c *Core) morePartitions(
-	s Step, img *image.Image, free room, t *image.Topic, rt *kmsg.CreatePartitionsRequestTopic, additional int,
+	s Step, img *image.Image, free freeMemory, t *image.Topic, rt *kmsg.CreatePartitionsRequestTopic, additional int,
 ) ([]*image.Partition, *Error) {
 	first, ok := t.Partition(0)
 	if !ok {
@@ -127,7 +127,7 @@ func (c *Core) morePartitions(
 		for _, p := range t.Partitions() {
 			req.Existing = append(req.Existing, targetOf(p))
 		}
-		return c.placeInRoom(s, img, free, req)
+		return c.placeWithinLimits(s, img, free, req)
 	}
 	var out []*image.Partition
 	for i, a := range rt.Assignment {

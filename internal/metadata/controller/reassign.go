@@ -17,7 +17,7 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.Version, resp.AllowReplicationFactorChange = req.Version, req.AllowReplicationFactorChange
 	batch := moveBatch{
-		core: c, step: s, room: measureRoom(s, s.Image), factorMayChange: req.AllowReplicationFactorChange,
+		core: c, step: s, memory: measureMemory(s, s.Image), factorMayChange: req.AllowReplicationFactorChange,
 		seen: map[checkpoint.TopicPartition]bool{}, chosen: map[string]bool{},
 	}
 	for _, topic := range req.Topics {
@@ -38,7 +38,7 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 type moveBatch struct {
 	core            *Core
 	step            Step
-	room            room // what the accepted entries have left
+	memory          freeMemory // what the accepted entries have left
 	factorMayChange bool
 	seen            map[checkpoint.TopicPartition]bool
 	chosen          map[string]bool // the growing topics to which the request gives another factor, which is to stay
@@ -70,7 +70,7 @@ func (m *moveBatch) add(name checkpoint.TopicPartition, target []int32) *Error {
 			err = checkCountRules(m.step.Image, t.Name, policy.Replicas, len(targetOf(p)), len(target))
 		}
 		if err == nil {
-			err = m.takeRoom(t.Name, p, target)
+			err = m.takeMemory(t.Name, p, target)
 		}
 	}
 	if err != nil {

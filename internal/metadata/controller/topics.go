@@ -157,7 +157,7 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	if err != nil {
 		return nil, none, err
 	}
-	free := measureRoomForTopic(s, img, rt.Topic, mirrored)
+	free := measureMemoryForTopic(s, img, rt.Topic, mirrored)
 	parts, err := c.newPartitions(s, img, free, rt)
 	if err != nil {
 		return nil, none, err
@@ -168,7 +168,7 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 			return nil, none, err
 		}
 	}
-	if err := c.checkRoom(s, free, free.countGrowth(parts)); err != nil {
+	if err := c.checkMemory(s, free, free.countGrowth(parts)); err != nil {
 		return nil, none, err
 	}
 	id := uuid.Random(s.Rand)
@@ -241,7 +241,7 @@ func (c *Core) newTopicConfigs(img *image.Image, rt *kmsg.CreateTopicsRequestTop
 }
 
 func (c *Core) newPartitions(
-	s Step, img *image.Image, free room, rt *kmsg.CreateTopicsRequestTopic,
+	s Step, img *image.Image, free freeMemory, rt *kmsg.CreateTopicsRequestTopic,
 ) ([]*image.Partition, *Error) {
 	if len(rt.ReplicaAssignment) > 0 {
 		return c.manualPartitions(img, rt)
@@ -259,7 +259,7 @@ func (c *Core) newPartitions(
 	if factor == -1 {
 		factor = c.chooseFactor(img)
 	}
-	return c.placeInRoom(s, img, free, placement.Request{Partitions: int(n), ReplicationFactor: factor})
+	return c.placeWithinLimits(s, img, free, placement.Request{Partitions: int(n), ReplicationFactor: factor})
 }
 
 // placed lets the placer choose and makes the partitions.

@@ -145,7 +145,7 @@ func (n Node) Grow(g Growth) Node {
 	return n
 }
 
-// Fits reports whether the node has room for a change. A broker that gets no replica may exceed its limit by a
+// Fits reports whether the node has the memory for a change. A broker that gets no replica may exceed its limit by a
 // sixteenth, so that one full broker does not keep topics from the others.
 func (n Node) Fits(g Growth) bool {
 	after := n.Grow(g)

@@ -63,7 +63,7 @@ func (l *PartitionLimit) Apply(img *image.Image, d *image.Delta) {
 	}
 }
 
-// CheckAutomatic refuses to create a topic automatically near the limit, so that a loop leaves room for deliberate
+// CheckAutomatic refuses to create a topic automatically near the limit, so that a loop leaves memory for deliberate
 // creations. The broker has to decide, because both kinds reach the controller as the same request.
 func (l *PartitionLimit) CheckAutomatic(
 	img *image.Image, voters []int32, from Origin, topic kmsg.CreateTopicsRequestTopic,

@@ -76,9 +76,9 @@ func (t *modelTopic) setRate(rate int64) {
 	}
 }
 
-// modelDisk drives a Judge as a broker does. Its size is unknown until leave is called.
+// modelDisk drives a Guard as a broker does. Its size is unknown until leave is called.
 type modelDisk struct {
-	judge         Judge
+	guard         Guard
 	history       capacity.History
 	nowMs         int64
 	total, others int64
@@ -160,7 +160,7 @@ func (d *modelDisk) step() {
 }
 
 func (d *modelDisk) restart() {
-	d.judge = Judge{}
+	d.guard = Guard{}
 	d.history = capacity.History{}
 }
 
@@ -181,8 +181,8 @@ func (d *modelDisk) recordSizes() {
 
 func (d *modelDisk) judgeTopics() {
 	levels := map[string]Level{}
-	if d.judge.NeedsReading(d.total, d.room()) {
-		for _, v := range d.judge.Step(d.nowMs, d.read()) {
+	if d.guard.NeedsReading(d.total, d.room()) {
+		for _, v := range d.guard.Step(d.nowMs, d.read()) {
 			levels[v.Topic] = v.Level
 		}
 	}
@@ -206,7 +206,7 @@ func (d *modelDisk) read() Disk {
 
 func (d *modelDisk) readReplica(id uuid.UUID, t *modelTopic, partition int32, l *modelLog) Replica {
 	r := Replica{Partition: partition, Size: l.size(), Written: l.end(), InSync: !l.behind, HasDeleted: l.starts[0] > 0}
-	if d.judge.NeedsExpired(id) {
+	if d.guard.NeedsExpired(id) {
 		r.Expired = max(l.findExpiredEnd(t.retention)-l.starts[0], 0)
 	}
 	return r

@@ -1,6 +1,6 @@
 // Package runaway is the core that decides which topics a nearly full disk refuses, so that the others can go on.
 //
-// Room is the free space that clients' records may use. When it falls below 4 % of the volume, a Judge starts to count
+// Room is the free space that clients' records may use. When it falls below 4 % of the volume, a Guard starts to count
 // each topic's growth. It refuses a topic that has grown by more than the room that is left, so one runaway stops at
 // about 2 %. It forgets the growth once the room is above 5 %.
 //
@@ -64,7 +64,7 @@ type Replica struct {
 	Partition  int32
 	Size       int64
 	Written    int64 // since the log was opened
-	Expired    int64 // the part of Size that is older than retention allows; see Judge.NeedsExpired
+	Expired    int64 // the part of Size that is older than retention allows; see Guard.NeedsExpired
 	InSync     bool
 	HasDeleted bool // its first offset is gone
 }
@@ -76,8 +76,8 @@ type Verdict struct {
 	Grown int64
 }
 
-// Judge watches one disk. Its zero value is ready. It is not safe for concurrent use.
-type Judge struct {
+// Guard watches one disk. Its zero value is ready. It is not safe for concurrent use.
+type Guard struct {
 	lastMs   int64
 	mostRoom int64                  // since the count began
 	accounts map[uuid.UUID]*account // empty unless it counts
@@ -96,42 +96,42 @@ func CanTakeOver(ownTotal, otherTotal, otherRoom int64) bool {
 func holdsMostlyLogs(total, logs int64) bool { return total > 0 && logs >= total/2 }
 
 // NeedsReading reports whether Step has to be called. It spares a disk with room the cost of reading its logs.
-func (j *Judge) NeedsReading(total, room int64) bool {
-	return len(j.accounts) > 0 || total > 0 && room < total/startBelow
+func (g *Guard) NeedsReading(total, room int64) bool {
+	return len(g.accounts) > 0 || total > 0 && room < total/startBelow
 }
 
 // NeedsExpired reports whether the next Step uses Replica.Expired of a topic. Measuring it reads files.
-func (j *Judge) NeedsExpired(topic uuid.UUID) bool {
-	a := j.accounts[topic]
+func (g *Guard) NeedsExpired(topic uuid.UUID) bool {
+	a := g.accounts[topic]
 	return a != nil && a.level >= Suspect
 }
 
 // Step takes a reading, and returns the verdicts in the order of its topics. The times must never jump.
-func (j *Judge) Step(nowMs int64, d Disk) (verdicts []Verdict) {
+func (g *Guard) Step(nowMs int64, d Disk) (verdicts []Verdict) {
 	limit := d.Total / startBelow
-	if len(j.accounts) > 0 {
+	if len(g.accounts) > 0 {
 		limit = d.Total / forgetAbove
 	}
 	if d.Room >= limit || !holdsMostlyLogs(d.Total, d.Logs) {
-		*j = Judge{}
+		*g = Guard{}
 		return nil
 	}
-	if len(j.accounts) == 0 || d.Room > j.mostRoom {
-		j.mostRoom = d.Room
+	if len(g.accounts) == 0 || d.Room > g.mostRoom {
+		g.mostRoom = d.Room
 	}
-	elapsedMs := nowMs - j.lastMs
-	j.lastMs = nowMs
+	elapsedMs := nowMs - g.lastMs
+	g.lastMs = nowMs
 
-	before := j.accounts
-	j.accounts = make(map[uuid.UUID]*account, len(before))
+	before := g.accounts
+	g.accounts = make(map[uuid.UUID]*account, len(before))
 	for _, t := range d.Topics {
 		a := before[t.ID]
 		if a == nil {
 			a = &account{}
 		}
-		j.accounts[t.ID] = a
+		g.accounts[t.ID] = a
 		a.record(t, elapsedMs)
-		a.level = j.findLevel(a, t, d)
+		a.level = g.findLevel(a, t, d)
 		if a.level > Free {
 			verdicts = append(verdicts, Verdict{Topic: t.Name, Level: a.level, Grown: a.sumGrowth()})
 		}
@@ -139,12 +139,12 @@ func (j *Judge) Step(nowMs int64, d Disk) (verdicts []Verdict) {
 	return verdicts
 }
 
-func (j *Judge) findLevel(a *account, t Topic, d Disk) Level {
+func (g *Guard) findLevel(a *account, t Topic, d Disk) Level {
 	least := d.Total / leastGrowth
 	limit := max(d.Room, least)
 	grown := a.sumGrowth()
 	// XFS sets space aside for growing files. Growth into that space takes no room.
-	taken := j.mostRoom - d.Room
+	taken := g.mostRoom - d.Room
 	if 2*min(grown, taken) <= limit {
 		return Free
 	}

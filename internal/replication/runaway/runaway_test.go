@@ -54,7 +54,7 @@ func TestVolumeOfUnknownSizeIsNeverRefused(t *testing.T) {
 	d := newModelDisk()
 	load := d.add("load", 3, 20*mb, keep(-1, -1))
 	d.run(minuteMs)
-	if verdicts := d.judge.Step(d.nowMs, d.read()); load.highest != Free || len(d.judge.accounts) > 0 {
+	if verdicts := d.guard.Step(d.nowMs, d.read()); load.highest != Free || len(d.guard.accounts) > 0 {
 		t.Errorf("got %v", verdicts)
 	}
 }

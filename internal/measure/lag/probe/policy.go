@@ -7,7 +7,7 @@ import (
 
 // Policy is what the settings of a topic mean for its records.
 type Policy struct {
-	lag.Retention
+	lag.Expiry
 	Compacted bool
 	Tiered    bool
 }
@@ -17,7 +17,7 @@ func NewPolicy(topic string, c config.Topic) Policy {
 	c.ProtectState(topic)
 	deletes := c.CleanupDelete && !c.CleanupSuspended
 	return Policy{
-		Retention: lag.Retention{
+		Expiry: lag.Expiry{
 			Known:   !c.Mirrored || !c.CleanupDelete, // a mirror loses its records when its source deletes them
 			Deletes: deletes, Ms: c.RetentionMs, Bytes: c.RetentionBytes,
 		},

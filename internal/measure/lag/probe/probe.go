@@ -122,7 +122,7 @@ func (m *Memory) Times(q Query, nowMs int64) lag.Times {
 	if q.Offset < 0 || q.Offset > q.End {
 		return lag.Times{}
 	}
-	return lag.Measure(m.Backlog(q), q.Policy.Retention, nowMs)
+	return lag.Measure(m.Backlog(q), q.Policy.Expiry, nowMs)
 }
 
 // Backlog returns the offsets behind the result of Times.

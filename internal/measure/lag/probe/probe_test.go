@@ -237,7 +237,7 @@ func TestPolicyHasNoDeadlineThatLogsIgnore(t *testing.T) {
 			CleanupDelete: true, RetentionMs: 1000, RetentionBytes: -1,
 			CleanupSuspended: c.suspended, Mirrored: c.mirrored,
 		})
-		if got := lag.Measure(backlog, policy.Retention, nowMs).Deadline; got != c.want {
+		if got := lag.Measure(backlog, policy.Expiry, nowMs).Deadline; got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.topic, got, c.want)
 		}
 	}
@@ -271,7 +271,7 @@ func TestLeaderSendsNothingThatWouldBeDenied(t *testing.T) {
 		return nil, errors.ErrUnsupported
 	}}
 	sized, hidden := at(0, 1), at(0, 1)
-	sized.Policy.Retention, hidden.Topic = lag.Retention{Known: true, Deletes: true, Bytes: 1}, "hidden"
+	sized.Policy.Expiry, hidden.Topic = lag.Expiry{Known: true, Deletes: true, Bytes: 1}, "hidden"
 	err := new(Memory).Refresh(t.Context(), leader, []Query{sized, hidden, at(0, 2), sized}, ample, nowMs)
 	if !errors.Is(err, ErrThrottled) || !errors.Is(err, ErrMayNotRead) || fetches != 1 {
 		t.Errorf("%d fetches, and the error %v", fetches, err)

@@ -84,13 +84,13 @@ func (r *searcher) run(ctx context.Context, searches []*search) error {
 
 // chooseRound returns at least one search, and at most one for each partition.
 func (r *searcher) chooseRound(open []*search) (round []*search) {
-	chosen, room := map[Partition]bool{}, min(r.budget.Bytes, maxRoundBytes)
+	chosen, bytesLeft := map[Partition]bool{}, min(r.budget.Bytes, maxRoundBytes)
 	for _, s := range open {
 		if chosen[s.Partition] {
 			continue
 		}
-		room -= int64(s.readBytes)
-		if room < 0 && len(round) > 0 {
+		bytesLeft -= int64(s.readBytes)
+		if bytesLeft < 0 && len(round) > 0 {
 			break
 		}
 		chosen[s.Partition] = true

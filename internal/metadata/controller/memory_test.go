@@ -20,19 +20,19 @@ import (
 // smallLimit has room for 126 partitions with a replica each.
 const smallLimit = 1 << 20
 
-// roomEnv has brokers 1 to 4 without limits, and the topics of mirrorEnv on broker 1.
-type roomEnv struct{ policyEnv }
+// memoryEnv has brokers 1 to 4 without limits, and the topics of mirrorEnv on broker 1.
+type memoryEnv struct{ policyEnv }
 
-func newRoomEnv(t *testing.T) roomEnv { return roomEnv{newPolicyEnv(t)} }
+func newMemoryEnv(t *testing.T) memoryEnv { return memoryEnv{newPolicyEnv(t)} }
 
-func (e roomEnv) editBroker(id int32, edit func(*image.Broker)) {
+func (e memoryEnv) editBroker(id int32, edit func(*image.Broker)) {
 	stored, _ := e.img.Broker(id)
 	b := *stored
 	edit(&b)
 	e.commit(Result{Records: []records.Versioned{b.Record(e.img.Features())}})
 }
 
-func (e roomEnv) shrink(ids ...int32) {
+func (e memoryEnv) shrink(ids ...int32) {
 	for _, id := range ids {
 		e.editBroker(id, func(b *image.Broker) {
 			b.Features = append(footprint.ListFeatures(smallLimit), b.Features...)
@@ -53,20 +53,20 @@ func newAssignedTopic(name string, partitions int32, replicas ...int32) kmsg.Cre
 	return topic
 }
 
-func (e roomEnv) createAll(s Step, topics ...kmsg.CreateTopicsRequestTopic) []kmsg.CreateTopicsResponseTopic {
+func (e memoryEnv) createAll(s Step, topics ...kmsg.CreateTopicsRequestTopic) []kmsg.CreateTopicsResponseTopic {
 	r := e.core.CreateTopics(s, &kmsg.CreateTopicsRequest{Version: 7, Topics: topics})
 	e.commit(r)
 	return r.Response.(*kmsg.CreateTopicsResponse).Topics
 }
 
-func (e roomEnv) tryTopic(topic kmsg.CreateTopicsRequestTopic, refusal string) {
+func (e memoryEnv) tryTopic(topic kmsg.CreateTopicsRequestTopic, refusal string) {
 	e.t.Helper()
 	row := e.createAll(e.step(), topic)[0]
 	e.expect(row.ErrorCode, row.ErrorMessage, refusal)
 }
 
 // moveAll gives the same replicas to a topic's first partitions, and returns how many were refused.
-func (e roomEnv) moveAll(name string, partitions int32, replicas ...int32) (refused int) {
+func (e memoryEnv) moveAll(name string, partitions int32, replicas ...int32) (refused int) {
 	e.t.Helper()
 	topic := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: name}
 	for i := range partitions {
@@ -87,7 +87,7 @@ func (e roomEnv) moveAll(name string, partitions int32, replicas ...int32) (refu
 }
 
 func TestTopicLoopStopsAtTheLimit(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	e.shrink(1, 2, 3, 4)
 	e.core.o.PartitionLimit = (*limit.Set)(nil).Register(limit.Spec{})
 	var topics []kmsg.CreateTopicsRequestTopic
@@ -115,7 +115,7 @@ func TestTopicLoopStopsAtTheLimit(t *testing.T) {
 }
 
 func TestEveryKindOfGrowthNeedsRoom(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	e.shrink(1, 2, 3, 4)
 	e.tryTopic(newAssignedTopic("assigned", 140, 2), "on broker 2")
 
@@ -138,7 +138,7 @@ func TestEveryKindOfGrowthNeedsRoom(t *testing.T) {
 }
 
 func TestLimitSparesInternalTopicsRestoresAndMoves(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	e.tryTopic(newAssignedTopic("a", 200, 1, 2), "")
 	e.tryTopic(newAssignedTopic("b", 200, 3, 4), "")
 	e.shrink(1, 2, 3, 4)
@@ -169,7 +169,7 @@ func TestLimitSparesInternalTopicsRestoresAndMoves(t *testing.T) {
 }
 
 func TestNewPartitionsAvoidAFullBroker(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	e.shrink(2)
 	e.tryTopic(newAssignedTopic("filler", 126, 2), "")
 	e.tryTopic(newTopic("elsewhere", 8, 3), "")
@@ -187,7 +187,7 @@ func TestNewPartitionsAvoidAFullBroker(t *testing.T) {
 }
 
 func TestNewPartitionsAvoidSeveralFullBrokers(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	e.tryTopic(newAssignedTopic("filler", 110, 2, 3, 4), "")
 	e.tryTopic(newAssignedTopic("large", 135, 1), "")
 	e.shrink(2, 3, 4)
@@ -197,7 +197,7 @@ func TestNewPartitionsAvoidSeveralFullBrokers(t *testing.T) {
 }
 
 func TestBrokerThatIsDownCountsOnlyWithReplicasOrAVote(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	e.tryTopic(newAssignedTopic("old", 1, 1, 3), "")
 	e.tryTopic(newAssignedTopic("large", 1200, 1), "")
 	e.shrink(4)
@@ -215,7 +215,7 @@ func TestBrokerThatIsDownCountsOnlyWithReplicasOrAVote(t *testing.T) {
 }
 
 func TestAutomaticCreationStopsOnlyForNodesThatItCannotAvoid(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	expect := func(voters []int32, factor int, want int32) {
 		t.Helper()
 		if n, found := footprint.FindNearlyFull(e.img, voters, factor); n.ID != want || found != (want != 0) {
@@ -239,7 +239,7 @@ func TestAutomaticCreationStopsOnlyForNodesThatItCannotAvoid(t *testing.T) {
 }
 
 func TestLoopLeavesRoomBesideASmallBroker(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	e.shrink(2)
 	for i := 0; ; i++ {
 		if _, isFull := footprint.FindNearlyFull(e.img, nil, 1); isFull {
@@ -254,7 +254,7 @@ func TestLoopLeavesRoomBesideASmallBroker(t *testing.T) {
 }
 
 func TestDedicatedControllerLimitsTheMetadata(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	small := image.Controller{ID: 9, Features: footprint.ListFeatures(smallLimit)}
 	e.commit(Result{Records: []records.Versioned{small.Record()}})
 	s := e.step()
@@ -265,7 +265,7 @@ func TestDedicatedControllerLimitsTheMetadata(t *testing.T) {
 }
 
 func TestSettingOverridesTheRegisteredLimit(t *testing.T) {
-	e := newRoomEnv(t)
+	e := newMemoryEnv(t)
 	e.tryTopic(newAssignedTopic("unknown", 200, 2), "")
 	e.shrink(2)
 	for i, step := range []struct{ resource, value, refusal string }{

@@ -15,8 +15,8 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// room is the memory that the nodes have left for one topic. The zero value has no limit.
-type room struct {
+// freeMemory is the memory that the nodes have left for one topic. The zero value has no limit.
+type freeMemory struct {
 	nodes     []footprint.Node
 	newTopics int
 }
@@ -24,17 +24,17 @@ type room struct {
 // IsInternal reports whether the cluster itself depends on a topic, so that no limit may refuse it.
 func IsInternal(topic string) bool { return config.HoldsState(topic) || topic == config.RegistryTopic }
 
-// measureRoom returns the room for partitions or replicas that are added to existing topics.
-func measureRoom(s Step, img *image.Image) room {
-	return room{nodes: footprint.ListLimited(img, s.Quorum.Voters)}
+// measureMemory returns the memory for partitions or replicas that are added to existing topics.
+func measureMemory(s Step, img *image.Image) freeMemory {
+	return freeMemory{nodes: footprint.ListLimited(img, s.Quorum.Voters)}
 }
 
-// measureRoomForTopic returns the room for a new topic. mirrored is the value of mirror.CreateKey, if it has one.
-func measureRoomForTopic(s Step, img *image.Image, name string, mirrored *string) room {
+// measureMemoryForTopic returns the memory for a new topic. mirrored is the value of mirror.CreateKey, if it has one.
+func measureMemoryForTopic(s Step, img *image.Image, name string, mirrored *string) freeMemory {
 	if IsInternal(name) || mirrored != nil && isRestore(img, *mirrored) {
-		return room{}
+		return freeMemory{}
 	}
-	r := measureRoom(s, img)
+	r := measureMemory(s, img)
 	r.newTopics = 1
 	return r
 }
@@ -47,7 +47,7 @@ func isRestore(img *image.Image, mirrored string) bool {
 }
 
 // countGrowth returns what new partitions add.
-func (r room) countGrowth(parts []*image.Partition) footprint.Growth {
+func (r freeMemory) countGrowth(parts []*image.Partition) footprint.Growth {
 	g := footprint.Growth{Topics: r.newTopics, Partitions: len(parts), Replicas: map[int32]int{}}
 	for _, p := range parts {
 		for _, id := range p.Replicas {
@@ -58,12 +58,12 @@ func (r room) countGrowth(parts []*image.Partition) footprint.Growth {
 }
 
 // listFull returns the nodes that cannot take a change.
-func (r room) listFull(g footprint.Growth) []footprint.Node {
+func (r freeMemory) listFull(g footprint.Growth) []footprint.Node {
 	return slices.DeleteFunc(slices.Clone(r.nodes), func(n footprint.Node) bool { return n.Fits(g) })
 }
 
-// checkRoom refuses a change that would take a node beyond its limit.
-func (c *Core) checkRoom(s Step, r room, g footprint.Growth) *Error {
+// checkMemory refuses a change that would take a node beyond its limit.
+func (c *Core) checkMemory(s Step, r freeMemory, g footprint.Growth) *Error {
 	full := r.listFull(g)
 	if len(full) == 0 {
 		return nil
@@ -80,9 +80,11 @@ func (c *Core) checkRoom(s Step, r room, g footprint.Growth) *Error {
 		n.Grow(g).Used, n, n.Max, state, footprint.Key)
 }
 
-// placeInRoom places new partitions, and avoids the brokers that they would overfill if the others are as safe a place.
-// The caller still has to check the room.
-func (c *Core) placeInRoom(s Step, img *image.Image, r room, req placement.Request) ([]*image.Partition, *Error) {
+// placeWithinLimits places new partitions, and avoids the brokers that they would overfill if the others are as safe
+// a place. The caller still has to check the memory.
+func (c *Core) placeWithinLimits(
+	s Step, img *image.Image, r freeMemory, req placement.Request,
+) ([]*image.Partition, *Error) {
 	brokers := c.candidates(img, req.ReplicationFactor)
 	parts, err := c.placed(s, img, req, brokers)
 	if err != nil {
@@ -120,9 +122,9 @@ func measureSpread(brokers []placement.Broker, req placement.Request) spread {
 	return spread{min(len(racks), factor), min(len(liveRacks), factor), min(live, factor)}
 }
 
-// takeRoom charges the new replicas of a reassignment, and refuses them if they raise the replication factor and do not
-// fit. Other moves are never refused, because they may empty a lost broker.
-func (m *moveBatch) takeRoom(topic string, p *image.Partition, target []int32) *Error {
+// takeMemory charges the new replicas of a reassignment, and refuses them if they raise the replication factor and do
+// not fit. Other moves are never refused, because they may empty a lost broker.
+func (m *moveBatch) takeMemory(topic string, p *image.Partition, target []int32) *Error {
 	g := footprint.Growth{Replicas: map[int32]int{}}
 	factor := len(target)
 	for _, id := range target {
@@ -133,16 +135,16 @@ func (m *moveBatch) takeRoom(topic string, p *image.Partition, target []int32) *
 		}
 	}
 	if factor > len(targetOf(p)) && !IsInternal(topic) {
-		if err := m.core.checkRoom(m.step, m.room, g); err != nil {
+		if err := m.core.checkMemory(m.step, m.memory, g); err != nil {
 			return err
 		}
 	}
-	m.room.take(g)
+	m.memory.take(g)
 	return nil
 }
 
 // take charges a change to the nodes.
-func (r room) take(g footprint.Growth) {
+func (r freeMemory) take(g footprint.Growth) {
 	for i, n := range r.nodes {
 		r.nodes[i] = n.Grow(g)
 	}
