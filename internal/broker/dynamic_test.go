@@ -58,7 +58,7 @@ func elsewhere() map[string]string {
 		"weir.acks.one.commit.enable":                    "../api/produceacks_test.go",
 		"weir.disk.growth.refusal.enable":                "../replication/runaways_test.go",
 		"weir.clock.max.skew.ms":                         "clockguard_test.go",
-		"weir.partitions.max.bytes":                      "../metadata/controller/room_test.go",
+		"weir.partitions.max.bytes":                      "../metadata/controller/memory_test.go",
 		"weir.remote.storage.keep.objects":               "../tier/manager/keep_test.go",
 		"weir.zookeeper.chroot":                          "zookeeper_test.go",
 		"weir.admin.log.access.enable":                   "accesslog_test.go",

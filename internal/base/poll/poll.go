@@ -12,14 +12,15 @@ import (
 // time waited and with the time that a step takes, up to slowest, so a quick change is seen at once and a large cluster
 // is read less often.
 func Until(ctx context.Context, slowest time.Duration, step func() (done bool, _ error)) error {
-	for start := time.Now(); ctx.Err() == nil; {
-		began := time.Now()
+	var c clock.System
+	for start := c.Now(); ctx.Err() == nil; {
+		began := c.Now()
 		done, err := step()
 		if done || err != nil {
 			return err
 		}
-		pause := max(2*time.Millisecond+time.Since(start)/16, 4*time.Since(began))
-		clock.Sleep(ctx, clock.System{}, min(pause, slowest))
+		pause := max(2*time.Millisecond+c.Now().Sub(start)/16, 4*c.Now().Sub(began))
+		clock.Sleep(ctx, c, min(pause, slowest))
 	}
 	return context.Cause(ctx)
 }
