@@ -153,6 +153,9 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if err != nil {
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Broker id must be an integer, but it is: %s", q.ResourceName))
 		}
+		if cordon := describePeerCordon(img, h.NodeID, q); cordon != nil {
+			return cordon, nil
+		}
 		if int32(id) != h.NodeID {
 			const format = meaning.TextOtherBroker + " %d or empty string, but received %s"
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf(format, h.NodeID, q.ResourceName))

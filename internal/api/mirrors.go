@@ -67,7 +67,7 @@ func (h *AlterConfigs) checkIncremental(
 			return refuse(kerr.PolicyViolation, err.Error())
 		}
 	}
-	if only || changesProtection(q) {
+	if only || changesProtection(q) || cordonsFencedPeer(h.Images.Image(), h.NodeID, q) {
 		return nil
 	}
 	edit := func(current map[string]string) (map[string]string, error) { return changed(current, q) }

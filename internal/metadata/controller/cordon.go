@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,4 +30,9 @@ func refuseNewCordons(img *image.Image, changes []records.Versioned) *Error {
 		}
 	}
 	return nil
+}
+
+// isCordoned reports whether a broker takes no new replicas. One that was cordoned while it was down has not said so.
+func isCordoned(img *image.Image, b *image.Broker) bool {
+	return b.AllDirsCordoned() || img.Configs(image.ResourceBroker, strconv.Itoa(int(b.ID)))[keyCordoned] == "*"
 }

@@ -295,7 +295,7 @@ func (c *Core) candidates(img *image.Image, factor int) []placement.Broker {
 	var out, leaving []placement.Broker
 	var unfenced []int32
 	for b := range img.Brokers() {
-		if b.AllDirsCordoned() {
+		if isCordoned(img, b) {
 			continue
 		}
 		rack := ""
