@@ -53,10 +53,7 @@ func (m *model) serve(p *part, o outage) service {
 			s.leader = n
 		}
 	}
-	s.out = p.rate*float64(live-1) + p.reads
-	if p.topic.IsTiered {
-		s.out += p.rate
-	}
+	s.out = Outflow(p.rate, p.reads, live, p.topic.IsTiered)
 	accepts := func(isr []int32) bool {
 		return len(isr) >= min(p.topic.MinISR, len(p.Replicas)) && m.Racks.Accepts(isr)
 	}

@@ -13,10 +13,7 @@ func (m *model) countBrokers() {
 		copies := float64(len(p.target))
 		stored += p.afterGrowth * copies
 		in += p.rate * copies
-		out += p.rate*(copies-1) + p.reads
-		if p.topic.IsTiered {
-			out += p.rate
-		}
+		out += Outflow(p.rate, p.reads, len(p.target), p.topic.IsTiered)
 		need.Replicas = max(need.Replicas, len(p.target))
 	}
 	total := m.report.Total
@@ -28,11 +25,11 @@ func (m *model) countBrokers() {
 	if !need.Stored.IsKnown() || !(need.Usable > 0) {
 		return
 	}
-	need.ForDisks = roundUp(stored / float64(need.Usable))
+	need.ForDisks = RoundUp(stored / float64(need.Usable))
 	if m.Network > 0 && total.Rate.IsKnown() {
-		need.ForNetwork = roundUp(max(in, out) / m.Network)
+		need.ForNetwork = RoundUp(max(in, out) / m.Network)
 	}
-	need.Brokers = max(max(need.ForDisks, need.ForNetwork)+m.Failures, need.Replicas)
+	need.Brokers = CountNeeded(need.ForDisks, need.ForNetwork, m.Failures, need.Replicas)
 	// Rounding keeps a few small topics with fewer replicas from deciding this.
 	zones := len(m.listZones())
 	if zones > 1 && math.Round(stored/float64(total.AfterGrowth)) >= float64(zones) {
@@ -42,8 +39,22 @@ func (m *model) countBrokers() {
 	m.findRemovable()
 }
 
-// roundUp ignores what only the arithmetic of fractions has added.
-func roundUp(x float64) int { return int(min(max(1, math.Ceil(x-1e-9)), math.MaxInt32)) }
+// CountNeeded returns the brokers that carry a load after some have failed, and give each replica one of its own.
+func CountNeeded(forDisks, forNetwork, failures, replicas int) int {
+	return max(max(forDisks, forNetwork)+failures, replicas)
+}
+
+// Outflow returns what leaders send for writes at a rate: to the followers, to readers, and to remote storage.
+func Outflow(rate, reads float64, copies int, isTiered bool) float64 {
+	out := rate*float64(copies-1) + reads
+	if isTiered {
+		out += rate
+	}
+	return out
+}
+
+// RoundUp ignores what only the arithmetic of fractions has added.
+func RoundUp(x float64) int { return int(min(max(1, math.Ceil(x-1e-9)), math.MaxInt32)) }
 
 func (m *model) findSmallestBroker() {
 	need := &m.report.Need

@@ -6,8 +6,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"math"
 
+	"weir/internal/admin/sizing"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 )
@@ -51,26 +51,23 @@ func (l Load) Brokers(w io.Writer) int {
 	if l.Headroom > 0 {
 		fmt.Fprintf(w, "a broker    %s with %.0f %% kept free = %s\n", bytes(l.Capacity), l.Headroom*100, bytes(usable))
 	}
-	n := ceil(total / usable)
-	fmt.Fprintf(w, "disks       %s / %s = %s\n", bytes(total), bytes(usable), brokers(n))
+	forDisks, forNetwork := sizing.RoundUp(total/usable), 0
+	fmt.Fprintf(w, "disks       %s / %s = %s\n", bytes(total), bytes(usable), brokers(forDisks))
 	if l.Rate > 0 && l.Network > 0 {
-		// In comes every replica's copy; out go the copies for the followers and what consumers read, and one more to the store.
 		rate := l.Rate * (1 + l.Growth)
-		in, out := rate*float64(l.Replicas), rate*float64(l.Replicas-1+l.Consumers)
-		if l.Local > 0 {
-			out += rate
-		}
-		m := ceil(max(in, out) / l.Network)
-		fmt.Fprintf(w, "network     in %s/s, out %s/s / %s/s = %s\n", bytes(in), bytes(out), bytes(l.Network), brokers(m))
-		n = max(n, m)
+		in, out := rate*float64(l.Replicas), sizing.Outflow(rate, rate*float64(l.Consumers), l.Replicas, l.Local > 0)
+		forNetwork = sizing.RoundUp(max(in, out) / l.Network)
+		fmt.Fprintf(w, "network     in %s/s, out %s/s / %s/s = %s\n",
+			bytes(in), bytes(out), bytes(l.Network), brokers(forNetwork))
 	}
+	forLoad := max(forDisks, forNetwork)
 	if l.Failures > 0 {
-		fmt.Fprintf(w, "failures    %d + %d that may be lost while the others hold everything = %s\n", n, l.Failures, brokers(n+l.Failures))
-		n += l.Failures
+		fmt.Fprintf(w, "failures    %d + %d that may be lost while the others hold everything = %s\n",
+			forLoad, l.Failures, brokers(forLoad+l.Failures))
 	}
-	if least := l.Replicas; n < least {
-		fmt.Fprintf(w, "replicas    %d copies of a record are on %d brokers\n", l.Replicas, least)
-		n = least
+	n := sizing.CountNeeded(forDisks, forNetwork, l.Failures, l.Replicas)
+	if n > forLoad+l.Failures {
+		fmt.Fprintf(w, "replicas    %d copies of a record are on %d brokers\n", l.Replicas, n)
 	}
 	return n
 }
@@ -87,7 +84,7 @@ func (l Load) localShare() float64 {
 }
 
 // Disks is how many disks give one broker its capacity. DiskSize must be set.
-func (l Load) Disks() int { return ceil(l.Capacity / l.DiskSize) }
+func (l Load) Disks() int { return sizing.RoundUp(l.Capacity / l.DiskSize) }
 
 // Print shows the plan: with its arithmetic, or the result alone in a format.
 func (l Load) Print(e *cli.Env, format cli.Format) error {
@@ -130,9 +127,6 @@ func (l Load) Print(e *cli.Env, format cli.Format) error {
 	}
 	return nil
 }
-
-// ceil rounds up, but not for what only the arithmetic of fractions has added.
-func ceil(x float64) int { return max(1, int(math.Ceil(x-1e-9))) }
 
 func brokers(n int) string {
 	if n == 1 {
