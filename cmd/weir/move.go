@@ -37,7 +37,7 @@ throttles and cancels the moves that other tools have started.`,
 
 const movingHelp = `
 
-It asks first if the move is short of disk space, racks or replicas. Then it waits for
+A plan with warnings needs a yes or --yes. The command then waits for
 the end, and removes the throttle. Ctrl-C takes back the moves that still run.`
 
 func movePartitionCommand() *cobra.Command {

@@ -45,9 +45,9 @@ func balancingCommand(cmd *cobra.Command) *cobra.Command {
 	rate, tolerance := amount.Bytes(balance.DefaultRate), amount.Part(balance.DefaultTolerance)
 	cmd.Long = cmd.Short + `, on Weir or Apache Kafka.
 
-Shows the plan; --execute runs it. If the plan has warnings, a terminal is asked first,
-unless you use --yes. Ctrl-C reverts the moves in progress and removes the throttles.
-After an interruption or a kill, the same command continues the work.`
+Shows the plan; --execute runs it. A plan with warnings needs a yes or --yes, and so
+does a later plan with new ones. Ctrl-C reverts the moves in progress and removes
+the throttles. After an interruption or a kill, the same command continues the work.`
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if err := checkPlanFlags(cmd, "cancel"); err != nil {
 			return err
@@ -59,7 +59,7 @@ After an interruption or a kill, the same command continues the work.`
 		}
 		switch {
 		case o.Execute && o.Cancel:
-			return errors.New("--execute and --cancel cannot be combined; --cancel needs no confirmation")
+			return errors.New("--execute and --cancel cannot be combined")
 		case !rate.IsThrottle():
 			return errors.New("--throttle must be between 1B/s and 1PB/s")
 		case tolerance < 0.01 || tolerance > 1:

@@ -1,7 +1,7 @@
 // Package admin is what commands, the doctor and the console share: one model of a cluster, one definition of a partition's
 // health, and operations. It uses only Kafka's requests, so it works with Apache Kafka too.
 //
-//	cluster.go        the model: plain data
+//	cluster.go        the model: plain data; read.go fills in its brokers, topics and reassignments
 //	health.go         the health of a partition, and the roles of its replicas
 //	judge.go          the risks of changes; judgeacls.go and acleffects.go: of ACLs; risk.go: of settings
 //	nodeaccess.go, floors.go    what the judge reads
@@ -113,6 +113,8 @@ type Partition struct {
 	Eligible []int32 // ELR: not in sync, but with every committed record
 	LastELR  []int32 // who was eligible before the last was lost
 
+	HidesLeader bool // it has a leader, which lacks this client's listener
+
 	LacksPrefix []int32 // without their oldest segments, by their brokers' own reports
 
 	Rate  float64              // records a second, where they are measured
@@ -169,6 +171,29 @@ func (c *Cluster) Reassignment(p Partition) (Reassignment, bool) {
 func (c *Cluster) IsLeaving(p Partition, broker int32) bool {
 	move, _ := c.Reassignment(p)
 	return slices.Contains(move.Removing, broker)
+}
+
+// UsersFirst returns the topics with the internal ones last, so that a shortened list names those that an
+// operator knows.
+func (c *Cluster) UsersFirst() []Topic {
+	var users, internal []Topic
+	for _, t := range c.Topics {
+		if t.Internal {
+			internal = append(internal, t)
+		} else {
+			users = append(users, t)
+		}
+	}
+	return append(users, internal...)
+}
+
+// EachPartition calls f with every partition and its topic, those of internal topics last.
+func (c *Cluster) EachPartition(f func(Topic, Partition)) {
+	for _, t := range c.UsersFirst() {
+		for _, p := range t.Partitions {
+			f(t, p)
+		}
+	}
 }
 
 // Topic returns nil for a topic that is not known.

@@ -216,6 +216,14 @@ func (p DrainPreview) Describe() []string {
 	return lines
 }
 
+// ListWarnings returns those of a preview. A broker that someone has drained already needs no second consent.
+func (d *Drainer) ListWarnings(p DrainPreview) []string {
+	if !p.IsRisky() || d.Drained[p.Broker] == drain.Manual {
+		return nil
+	}
+	return []string{fmt.Sprintf("while broker %d is drained, the cluster may withstand one failure fewer.", p.Broker)}
+}
+
 // IsRisky reports whether the drain leaves records with fewer copies, or may do so for all that could be read.
 func (p DrainPreview) IsRisky() bool {
 	return p.LeavesISR+p.StaysOut+len(p.InOneRack)+len(p.Unread) > 0

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -195,21 +194,9 @@ func listBrokersAt(ctx context.Context, c *client.Client, address string) ([]Bro
 }
 
 func listBrokers(ctx context.Context, c *client.Client) ([]Broker, error) {
-	resp, err := c.Cluster(ctx, "describeCluster", true)
-	if err != nil {
-		return nil, err
-	}
-	var brokers []Broker
-	for _, listed := range resp.Brokers {
-		b := Broker{ID: listed.NodeID, Address: net.JoinHostPort(listed.Host, strconv.Itoa(int(listed.Port)))}
-		b.Rack = *cmp.Or(listed.Rack, new(""))
-		if !listed.IsFenced {
-			b.State = Up
-		}
-		brokers = append(brokers, b)
-	}
-	slices.SortFunc(brokers, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
-	return brokers, nil
+	var cluster Cluster
+	err := cluster.ReadBrokers(ctx, c)
+	return cluster.Brokers, err
 }
 
 // CheckBroker returns an error unless the id is that of a registered broker.
@@ -225,9 +212,9 @@ func (d *Drainer) CheckBroker(ctx context.Context) error {
 	defer cancel()
 	voters, _ := listVoters(ctx, d.c) // they only refine the error
 	if slices.Contains(voters, d.Broker) {
-		return cli.Failf("node %d is only a controller, and a drain applies to brokers", d.Broker)
+		return Refusef("node %d is only a controller, and a drain applies to brokers", d.Broker)
 	}
-	return cli.Failf("there is no broker %d; the brokers are %s", d.Broker, cli.Join(ids, ", "))
+	return Refusef("there is no broker %d; the brokers are %s", d.Broker, cli.Join(ids, ", "))
 }
 
 // Check returns the reason why the broker cannot be drained, if there is one.
@@ -267,19 +254,14 @@ func explainRefusal(err error) error {
 
 // ReadCluster returns the brokers and the partitions that this client may see, without the topics' settings.
 func (d *Drainer) ReadCluster(ctx context.Context) (*Cluster, error) {
-	brokers, err := listBrokers(ctx, d.c)
-	if err != nil {
+	cluster := &Cluster{}
+	if err := cluster.ReadBrokers(ctx, d.c); err != nil {
 		return nil, err
 	}
-	topics, err := d.c.AllTopics(ctx, true)
-	if err != nil {
+	if _, err := cluster.ReadTopics(ctx, d.c, client.Routed); err != nil {
 		return nil, err
 	}
-	cluster := &Cluster{Brokers: brokers}
 	cluster.SetDrains(d.Drained)
-	for _, t := range topics {
-		cluster.Topics = append(cluster.Topics, NewTopic(*t.Topic, t))
-	}
 	return cluster, nil
 }
 
@@ -384,7 +366,6 @@ func (d *Drainer) askController(
 	if err != nil {
 		return quorum, err
 	}
-	moves, err := conn.Reassignments(ctx)
-	cluster.Reassignments = NewReassignments(moves)
+	cluster.Reassignments, err = ReadReassignments(ctx, conn, client.Routed)
 	return quorum, err
 }

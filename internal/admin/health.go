@@ -93,3 +93,35 @@ func (c *Cluster) Role(p Partition, broker int32) Role {
 		return Lagging
 	}
 }
+
+// LeaderSkew is a broker that leads far more than its share, while others could lead.
+type LeaderSkew struct {
+	Broker            int32
+	Leads, Partitions int
+	Share             float64
+	Stray             []Partition // their first replicas could lead, and do not
+}
+
+// FindLeaderSkew reports false if the leaders are even, or if no election would help.
+func (c *Cluster) FindLeaderSkew() (skew LeaderSkew, isSkewed bool) {
+	const tolerance = 0.25 // in parts of the share
+	leads := map[int32]int{}
+	c.EachPartition(func(_ Topic, p Partition) {
+		skew.Partitions++
+		leads[p.Leader]++
+		if p.Leader < 0 || len(p.Replicas) == 0 {
+			return
+		}
+		if first := p.Replicas[0]; p.Leader != first && slices.Contains(p.InSync, first) && c.Alive(first) {
+			skew.Stray = append(skew.Stray, p)
+		}
+	})
+	skew.Share = float64(skew.Partitions) / float64(max(1, len(c.Living())))
+	for _, b := range c.Brokers {
+		if float64(leads[b.ID]) > skew.Share*(1+tolerance)+1 && len(skew.Stray) > 0 {
+			skew.Broker, skew.Leads = b.ID, leads[b.ID]
+			return skew, true
+		}
+	}
+	return LeaderSkew{}, false
+}

@@ -59,6 +59,7 @@ func NewTopic(name string, described kmsg.MetadataResponseTopic) Topic {
 	for _, p := range described.Partitions {
 		t.Partitions = append(t.Partitions, Partition{
 			Topic: name, ID: p.Partition, Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, InSync: p.ISR, Offline: p.OfflineReplicas,
+			HidesLeader: p.ErrorCode == kerr.ListenerNotFound.Code,
 		})
 	}
 	slices.SortFunc(t.Partitions, Partition.Compare)

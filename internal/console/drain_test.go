@@ -17,14 +17,14 @@ func TestDrainAndReturn(t *testing.T) {
 	const broker, topic = "/brokers/broker?id=2", "/topics/topic?name=orders"
 	o.await("/", "All replicas in sync")
 	o.await(broker, ">Drain<")
-	o.send("/brokers/return?id=2", url.Values{}).want(http.StatusBadRequest, "is not drained")
+	o.send(o.plan("/brokers/return?id=2", url.Values{}), nil).want(http.StatusOK, "is not drained")
 	if body := o.send("/brokers/drain?id=9", url.Values{}).body; !strings.Contains(body, "there is no broker 9") {
 		t.Errorf("draining an unknown broker shows %s", body)
 	}
 
 	preview := o.plan("/brokers/drain?id=2", url.Values{})
 	o.send(preview, nil).want(http.StatusOK, "one copy fewer", "weir drain")
-	o.confirm(preview, "", "Broker 2 is drained")
+	o.confirm(preview, "2", "Broker 2 is drained")
 	o.await(broker, "because it is drained")
 	o.await("/", "spared mark")
 	o.await("/", "1 drained broker")

@@ -144,7 +144,6 @@ func TestMoveThrottleCancelAndLeader(t *testing.T) {
 	o.createBig(2, 1)
 	for text, form := range map[string]url.Values{
 		"Check 2 brokers":    newMoveForm("", "3"),
-		"there already":      newMoveForm("", "1", "2"),
 		"is not a broker id": newMoveForm("", "1", "x"),
 		"such as 50MB/s":     newMoveForm("fast", "1", "3"),
 		"Choose the brokers": {"name": {"big"}},
@@ -152,6 +151,8 @@ func TestMoveThrottleCancelAndLeader(t *testing.T) {
 	} {
 		o.send("/topics/move", form).want(http.StatusBadRequest, text)
 	}
+
+	o.confirm(o.plan("/topics/move", newMoveForm("", "1", "2")), "", "Nothing was moved")
 
 	slow := newMoveForm("1kB/s", "2", "3")
 	o.confirm(o.plan("/topics/move", slow), "", "The move has started")
@@ -165,6 +166,8 @@ func TestMoveThrottleCancelAndLeader(t *testing.T) {
 
 	o.confirm(o.plan("/topics/move", newMoveForm("1kB/s", "1", "3")), "", "The move has started")
 	o.confirm(stale, "", "nothing was cancelled")
+	o.await("/brokers/throttle", `value="1kB/s"`)
+	o.send("/brokers/throttle", url.Values{"throttle": {""}}).want(http.StatusBadRequest, "Enter a rate")
 	o.confirm(o.plan("/brokers/throttle", url.Values{"throttle": {"1GB/s"}}), "", "The throttle is now 1 GB/s")
 	o.await("/brokers/moves", "The move of big-0 has finished")
 	o.awaitBigOn(3, 1)
@@ -173,7 +176,7 @@ func TestMoveThrottleCancelAndLeader(t *testing.T) {
 	leader := url.Values{"name": {"big"}, "partition": {"0"}, "leader": {"1"}}
 	o.confirm(o.plan("/topics/leader", leader), "", "Broker 1 now leads big-0")
 	o.awaitBigOn(1, 3)
-	o.send("/topics/leader", leader).want(http.StatusBadRequest, "already")
+	o.send(o.plan("/topics/leader", leader), nil).want(http.StatusOK, "Broker 1 leads big-0 already")
 }
 
 func TestStoppingTheConsoleRevertsItsMove(t *testing.T) {
@@ -202,7 +205,7 @@ func TestChangedThrottleOfAnotherToolIsRestored(t *testing.T) {
 	o.reassignSlowly(1, 3)
 	preview := o.plan("/brokers/throttle", url.Values{"throttle": {"1GB/s"}})
 	o.send(preview, nil).want(http.StatusOK, "replaced until the moves end")
-	o.confirm(preview, "", "The throttle is now")
+	o.confirm(preview, "throttle", "The throttle is now")
 	o.awaitBigOn(1, 3)
 	req := client.ConfigsRequest(nil, client.Resource{Type: kmsg.ConfigResourceTypeBroker})
 	pollUntil(t, "only the earlier rate is set", func() bool {

@@ -25,6 +25,7 @@ type operator struct {
 	bootstrap string
 	client    *kgo.Client
 	admin     *kadm.Client
+	login     kgo.Opt // nil without security
 }
 
 func newOperator(t *testing.T, options ...weirtest.Option) *operator {
@@ -42,6 +43,9 @@ func newOperatorOf(t *testing.T, cluster *weirtest.Cluster) *operator {
 }
 
 func (o *operator) connect(more ...kgo.Opt) *kgo.Client {
+	if o.login != nil {
+		more = append(more, o.login)
+	}
 	c, err := kgo.NewClient(append(more, kgo.SeedBrokers(strings.Split(o.bootstrap, ",")...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.MetadataMinAge(10*time.Millisecond))...)
 	check(o.t, err)
@@ -181,7 +185,7 @@ func TestStoppingTheConsoleRemovesTheThrottlesOfItsRun(t *testing.T) {
 	o.send("/brokers/safe-to-stop?id=2", nil).want(http.StatusOK, "should not be stopped", "1 partition would be offline")
 	o.send("/brokers/broker?id=7", nil).want(http.StatusNotFound)
 	o.send("/brokers/decommission", url.Values{"broker": {"2"}, "throttle": {"fast"}}).want(http.StatusBadRequest, "such as 50MB/s")
-	o.send("/brokers/decommission", url.Values{"broker": {"1", "2"}}).want(http.StatusBadGateway, "among them</p><p>")
+	o.send("/brokers/decommission", url.Values{"broker": {"1", "2"}}).want(http.StatusBadRequest, "among them</p><p>")
 
 	slow := url.Values{"broker": {"2"}, "throttle": {"1kB/s"}}
 	stale := o.plan("/brokers/decommission", slow)

@@ -62,6 +62,8 @@ func (s *Server) identifySession(w http.ResponseWriter, r *http.Request) *web.Id
 	switch post := r.Method == http.MethodPost; {
 	case post && r.URL.Path == signInPath:
 		s.signIn(w, r)
+	case post && r.URL.Path == web.SignOutPath && wouldCancelUnasked(r, id):
+		s.askAboutJobs(w, id)
 	case post && r.URL.Path == web.SignOutPath:
 		if id != nil {
 			s.options.Logger.Info("console sign-out", "principal", id.Principal(), "remote", r.RemoteAddr)

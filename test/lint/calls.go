@@ -12,6 +12,7 @@ type zone struct {
 	below  bool // tiers 0 to 3: clock, dice and disk are handed in
 	ground bool // clock, rng, vfs: they are the clock, the dice, the disk
 	prints bool // commands: may print, and end the process
+	mute   bool // admin: returns results. Its client passes hints to the command that has opened it
 	test   bool
 }
 
@@ -19,6 +20,7 @@ func zoneOf(f *goFile, layers map[string]layer) zone {
 	z := zone{test: f.test}
 	pkg, inside := strings.CutPrefix(f.pkg, "internal/")
 	z.prints = !inside || family(pkg) == "tool" || pkg == "cli" || pkg == "protocol/records/gen"
+	z.mute = inside && !f.test && (pkg == "admin" || strings.HasPrefix(pkg, "admin/")) && pkg != "admin/client"
 	if l, ok := layerOf(layers, pkg); inside && ok {
 		z.core = l.tier == 2
 		z.below = l.tier <= 3 && pkg != "protocol/records/gen"
@@ -87,6 +89,10 @@ func (z zone) forbidsImport(p string) string {
 }
 
 func (z zone) forbids(pkg, name string) string {
+	isOutput := pkg == module+"/internal/cli" && name == "Env" || pkg == "os" && (name == "Stdout" || name == "Stderr")
+	if z.mute && isOutput {
+		return "admin prints nothing: return a result, or report events through a callback"
+	}
 	switch pkg {
 	case "time":
 		return z.forbidsTime(name)

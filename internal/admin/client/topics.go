@@ -38,17 +38,6 @@ func (c *Client) AllTopics(ctx context.Context, internal bool) ([]kmsg.MetadataR
 	return topics, nil
 }
 
-// Reassignments are the reassignments under way.
-func (c *Client) Reassignments(ctx context.Context) ([]kmsg.ListPartitionReassignmentsResponseTopic, error) {
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.TimeoutMillis = c.TimeoutMs()
-	resp, err := Send[*kmsg.ListPartitionReassignmentsResponse](ctx, c, "listPartitionReassignments", req)
-	if err != nil {
-		return nil, err
-	}
-	return resp.Topics, nil
-}
-
 // Pattern understands which names are meant: regular expressions, which have to match a whole name, separated by commas.
 // Quotation marks around it are ignored.
 func Pattern(text string) (func(name string) bool, error) {

@@ -27,7 +27,7 @@ func (r *reader) probe(ctx context.Context) {
 	defer cancel()
 	var living []*Broker // found first, because the search reads brokers that the probes write
 	for _, id := range r.Living() {
-		living = append(living, r.broker(id))
+		living = append(living, r.EnsureBroker(id))
 	}
 	var wg sync.WaitGroup
 	for _, b := range living {

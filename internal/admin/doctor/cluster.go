@@ -131,28 +131,6 @@ type Hanging struct {
 	Since      time.Time
 }
 
-// usersFirst returns the topics with the internal ones last, so that a shortened list names those that an operator knows.
-func (c *Cluster) usersFirst() []Topic {
-	var users, internal []Topic
-	for _, t := range c.Topics {
-		if t.Internal {
-			internal = append(internal, t)
-		} else {
-			users = append(users, t)
-		}
-	}
-	return append(users, internal...)
-}
-
-// EachPartition calls f with every partition and its topic, those of internal topics last.
-func (c *Cluster) EachPartition(f func(Topic, Partition)) {
-	for _, t := range c.usersFirst() {
-		for _, p := range t.Partitions {
-			f(t, p)
-		}
-	}
-}
-
 // skip records that something could not be examined, perhaps for want of some brokers. The text becomes one line.
 func (c *Cluster) skip(what string, why error, absent ...int32) {
 	denied := client.IsUnauthorized(why) ||

@@ -1,20 +1,13 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"slices"
-	"strconv"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/protocol/uuid"
 )
 
 // reader fills a Cluster. What a cluster refuses to tell is noted there, and the rest is examined all the same.
@@ -144,7 +137,7 @@ func (r *reader) read(ctx context.Context, what string, part func(context.Contex
 
 // metadata reads what nothing can be said without: brokers, whether they answer, and partitions.
 func (r *reader) metadata(ctx context.Context) error {
-	if err := r.brokers(ctx); err != nil {
+	if err := r.ReadBrokers(ctx, r.Client); err != nil {
 		return err
 	}
 	r.findOtherClusters(ctx)
@@ -171,62 +164,24 @@ func (r *reader) findHiddenTopics(ctx context.Context) {
 // source prefers a broker that has passed the probe: the bootstrap server may be fenced, with old metadata.
 func (r *reader) source() int32 { return append(r.listFittestFirst(), client.Routed)[0] }
 
-func (r *reader) brokers(ctx context.Context) error {
-	resp, err := r.Client.Cluster(ctx, "describeCluster", true)
-	if err != nil {
-		return err
-	}
-	r.ID = resp.ClusterID
-	for _, b := range resp.Brokers {
-		known := r.broker(b.NodeID)
-		known.Address, known.Rack = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), *cmp.Or(b.Rack, new(""))
-		if !b.IsFenced {
-			known.State = admin.Up
-		}
-	}
-	return nil
-}
-
-// broker finds a broker, and adds one that is not known yet.
-func (r *reader) broker(id int32) *Broker {
-	i, ok := slices.BinarySearchFunc(r.Brokers, id, func(b Broker, id int32) int { return cmp.Compare(b.ID, id) })
-	if !ok {
-		r.Brokers = slices.Insert(r.Brokers, i, Broker{ID: id})
-	}
-	return &r.Brokers[i]
-}
-
 func (r *reader) topics(ctx context.Context) error {
-	resp, err := client.SendTo[*kmsg.MetadataResponse](ctx, r.Client, "listTopics", r.source(), kmsg.NewPtrMetadataRequest())
+	refused, err := r.ReadTopics(ctx, r.Client, r.source())
 	if err != nil {
 		return err
 	}
-	r.addTopics(resp)
+	r.noteTopics(refused)
 	return nil
 }
 
-func (r *reader) addTopics(resp *kmsg.MetadataResponse) {
-	var failed failures
-	for _, t := range resp.Topics {
-		if t.Topic == nil {
-			failed.add(uuid.UUID(t.TopicID), cmp.Or(client.Refused(t.ErrorCode, nil), errors.New("it has no name")))
-			continue
-		}
-		if err := client.Refused(t.ErrorCode, nil); err != nil {
-			failed.add(*t.Topic, err)
-			continue
-		}
-		topic := admin.NewTopic(*t.Topic, t)
-		topic.MinInSync = 1
-		for _, p := range t.Partitions {
-			r.noteUnlisted(p)
-			for _, id := range p.Replicas {
-				r.broker(id)
-			}
-		}
-		r.Topics = append(r.Topics, topic)
+func (r *reader) noteTopics(refused []admin.RefusedTopic) {
+	for i := range r.Topics {
+		r.Topics[i].MinInSync = 1
 	}
-	slices.SortFunc(r.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
+	r.EachPartition(func(_ Topic, p Partition) { r.noteUnlisted(p) })
+	var failed failures
+	for _, t := range refused {
+		failed.add(t.Name, t.Err)
+	}
 	if err := failed.err(); err != nil {
 		r.skip("topics", err)
 	}
@@ -240,14 +195,14 @@ func stamp(ms int64) time.Time {
 }
 
 func (r *reader) reassignments(ctx context.Context) error {
-	resp, err := client.SendTo[*kmsg.ListPartitionReassignmentsResponse](ctx, r.Client, "listPartitionReassignments", r.source(), kmsg.NewPtrListPartitionReassignmentsRequest())
+	moves, err := admin.ReadReassignments(ctx, r.Client, r.source())
 	if err != nil {
 		return err
 	}
-	r.Cluster.Reassignments = admin.NewReassignments(resp.Topics)
-	for _, m := range r.Cluster.Reassignments {
+	r.Reassignments = moves
+	for _, m := range moves {
 		for _, id := range m.Adding {
-			r.broker(id)
+			r.EnsureBroker(id)
 		}
 	}
 	return nil

@@ -112,7 +112,7 @@ func TestSurveyTakesTheResponseOfABrokerThatKnowsTheLeader(t *testing.T) {
 	defer c.Close()
 	r := &reader{c, &Cluster{}}
 	r.Brokers = []Broker{{ID: 0, State: admin.Up, Address: silent.Addr().String()}, {ID: 1, State: admin.Up, Address: node}}
-	if err := r.surveyQuorum(t.Context()); err != nil || r.Quorum.Leader != 1 || r.broker(1).Seen.IsZero() {
+	if err := r.surveyQuorum(t.Context()); err != nil || r.Quorum.Leader != 1 || r.EnsureBroker(1).Seen.IsZero() {
 		t.Errorf("quorum %+v, brokers %+v, error %v", r.Quorum, r.Brokers, err)
 	}
 }

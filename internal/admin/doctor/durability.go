@@ -170,7 +170,7 @@ func uncleanAllowed(c *Cluster) (out []Finding) {
 			Severity: Advice, Title: "topics inherit " + uncleanKey + "=true: " + some(inherit), Why: uncleanRisk, Cures: fix(c.setDefault(uncleanKey + "=false")),
 		})
 	}
-	for _, t := range c.usersFirst() {
+	for _, t := range c.UsersFirst() {
 		if t.Unclean {
 			out = append(out, Finding{
 				Severity: Advice, Title: t.Name + " lets replicas lead that lack records (" + uncleanKey + "=true)",

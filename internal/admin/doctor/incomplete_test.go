@@ -30,12 +30,12 @@ func TestIncompleteExaminationIsARisk(t *testing.T) {
 
 func TestTopicErrorsAreNotExamined(t *testing.T) {
 	r := &reader{Cluster: &Cluster{}}
-	r.addTopics(&kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{
+	r.noteTopics(r.SetTopics(&kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{
 		{Topic: new("secret"), ErrorCode: kerr.TopicAuthorizationFailed.Code},
 		{Topic: new("z")},
 		{ErrorCode: kerr.UnknownTopicID.Code},
 		{Topic: new("a")},
-	}})
+	}}))
 	if len(r.Topics) != 2 || r.Topic("a") == nil || r.Topic("z") == nil || r.Topic("secret") != nil {
 		t.Errorf("%+v", r.Topics)
 	}

@@ -82,7 +82,7 @@ func ExplainPartition(ctx context.Context, c *client.Client, connectFlags, topic
 		r.read(ctx, "slow brokers", r.readSlowBrokers)
 	}
 	r.read(ctx, "reassignments", r.reassignments)
-	r.Cluster.Reassignments = slices.DeleteFunc(r.Cluster.Reassignments, func(m Reassignment) bool { return m.Compare(*p) != 0 })
+	r.Reassignments = slices.DeleteFunc(r.Reassignments, func(m Reassignment) bool { return m.Compare(*p) != 0 })
 	r.Brokers = slices.DeleteFunc(r.Brokers, func(b Broker) bool { return !b.Alive() && !slices.Contains(p.Replicas, b.ID) })
 	for i := range r.Brokers {
 		if !slices.Contains(p.Replicas, r.Brokers[i].ID) {
@@ -132,7 +132,7 @@ func (r *reader) replicas(ctx context.Context, p Partition) []Replica {
 	out := make([]Replica, len(p.Replicas))
 	furthest := int64(-1)
 	for i, id := range p.Replicas {
-		b := r.broker(id)
+		b := r.EnsureBroker(id)
 		out[i] = Replica{
 			Broker: id, Alive: b.Alive(), InSync: slices.Contains(p.InSync, id), Seen: b.Seen, End: -1, Epoch: -1, Missing: -1,
 			Safe: slices.Contains(p.InSync, id) || slices.Contains(p.Eligible, id),

@@ -25,7 +25,7 @@ func (r *reader) surveyQuorum(ctx context.Context) error {
 	}
 	var addresses []string
 	for _, id := range living[:min(len(living), maxAsked)] {
-		addresses = append(addresses, r.broker(id).Address)
+		addresses = append(addresses, r.EnsureBroker(id).Address)
 	}
 	failures := make(chan error, maxAsked)
 	resp, _, err := client.FirstSuccess(ctx, addresses, 0, func(ctx context.Context, address string) (*kmsg.DescribeQuorumResponse, error) {

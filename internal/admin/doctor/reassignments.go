@@ -130,9 +130,6 @@ func (c *Cluster) electPreferred(partitions []Partition) (command, rest string) 
 	return fmt.Sprintf("echo %s | %s --path-to-json-file /dev/stdin", file, elect), inParts(len(partitions), maxCommandItems)
 }
 
-// skewed is how many more partitions than its share a broker must lead to be told of, in parts of the share.
-const skewed = 0.25
-
 // strayLeaders are partitions that could be led by their preferred replica, and are not, so that some brokers do more.
 func strayLeaders(c *Cluster) []Finding {
 	if keyless, _ := c.listKeyless(); len(keyless) > 0 {
@@ -141,30 +138,21 @@ func strayLeaders(c *Cluster) []Finding {
 	if len(c.ListDrained()) > 0 {
 		return nil // the others lead its share until it returns
 	}
-	var stray []Partition
-	leads, partitions := map[int32]int{}, 0
-	c.EachPartition(func(_ Topic, p Partition) {
-		partitions++
-		leads[p.Leader]++
-		if p.Leader >= 0 && len(p.Replicas) > 0 && p.Leader != p.Replicas[0] && slices.Contains(p.InSync, p.Replicas[0]) && c.Alive(p.Replicas[0]) {
-			stray = append(stray, p)
-		}
-	})
-	share := float64(partitions) / float64(max(1, len(c.Living())))
-	for _, b := range c.Brokers {
-		if float64(leads[b.ID]) <= share*(1+skewed)+1 || len(stray) == 0 {
-			continue
-		}
-		elect, rest := c.electPreferred(stray)
-		return []Finding{{
-			Severity: Advice, Title: fmt.Sprintf("broker %d leads %d of %d partitions, its share is %.0f", b.ID, leads[b.ID], partitions, share),
-			Why: fmt.Sprintf("%s %s first replica, which is in sync: %s",
-				count(len(stray), "partition"), verbFor(len(stray), "is not led by its", "are not led by their"), some(stray)),
-			Cures: []Cure{{
-				What: "let the first replicas lead" + rest, Cost: "clients look for the new leaders, a few milliseconds",
-				Command: elect,
-			}},
-		}}
+	skew, isSkewed := c.FindLeaderSkew()
+	if !isSkewed {
+		return nil
 	}
-	return nil
+	stray := skew.Stray
+	elect, rest := c.electPreferred(stray)
+	return []Finding{{
+		Severity: Advice,
+		Title: fmt.Sprintf("broker %d leads %d of %d partitions, its share is %.0f",
+			skew.Broker, skew.Leads, skew.Partitions, skew.Share),
+		Why: fmt.Sprintf("%s %s first replica, which is in sync: %s", count(len(stray), "partition"),
+			verbFor(len(stray), "is not led by its", "are not led by their"), some(stray)),
+		Cures: []Cure{{
+			What: "let the first replicas lead" + rest, Cost: "clients look for the new leaders, a few milliseconds",
+			Command: elect,
+		}},
+	}}
 }

@@ -60,7 +60,7 @@ func (c *Cluster) atMinInSync(id int32) string {
 // noSpareReplica are topics that are at min.insync.replicas even with all replicas in sync.
 func noSpareReplica(c *Cluster) []Finding {
 	var out []Finding
-	for _, t := range c.usersFirst() {
+	for _, t := range c.UsersFirst() {
 		tight := slices.DeleteFunc(slices.Clone(t.Partitions), func(p Partition) bool {
 			n := len(c.targetOf(p))
 			return n < 2 || n > t.MinInSync || len(p.InSync) < n

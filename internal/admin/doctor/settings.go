@@ -102,7 +102,7 @@ func unreachableSizes(c *Cluster) []Finding {
 		}
 	}
 	var topics, limits []string
-	for _, t := range c.usersFirst() {
+	for _, t := range c.UsersFirst() {
 		if n, _ := c.TopicSettings[t.Name].number(maxBatchKey); least > 0 && n > least && !t.Internal {
 			topics, limits = append(topics, t.Name), append(limits, fmt.Sprintf("%s allows %d", t.Name, n))
 		}

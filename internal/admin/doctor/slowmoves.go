@@ -24,7 +24,7 @@ const (
 // readGrowth measures how fast producers write to the partitions of throttled moves.
 func (r *reader) readGrowth(ctx context.Context) error {
 	led := map[int32]map[string][]int32{}
-	for _, m := range r.Cluster.Reassignments {
+	for _, m := range r.Reassignments {
 		if p := r.Partition(m.Topic, m.ID); p != nil && r.Alive(p.Leader) {
 			if led[p.Leader] == nil {
 				led[p.Leader] = map[string][]int32{}

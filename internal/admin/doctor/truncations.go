@@ -26,7 +26,7 @@ import (
 func (r *reader) truncations(ctx context.Context) error {
 	r.Libraries, r.Registries = software.Connections{}, map[int32]*registry.Health{}
 	for _, id := range r.Living() {
-		b := r.broker(id)
+		b := r.EnsureBroker(id)
 		var notices []notice.Notice
 		var memory footprint.Report
 		var libraries software.Connections

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
@@ -16,12 +15,12 @@ import (
 
 // noteUnlisted finds brokers that lack this client's listener. Responses omit them as they omit dead ones, but only a live broker
 // stays in the ISR of a partition that has a leader.
-func (r *reader) noteUnlisted(p kmsg.MetadataResponseTopicPartition) {
-	if p.Leader < 0 && p.ErrorCode != kerr.ListenerNotFound.Code {
+func (r *reader) noteUnlisted(p Partition) {
+	if p.Leader < 0 && !p.HidesLeader {
 		return
 	}
-	for _, id := range p.ISR {
-		if r.broker(id).Address == "" && id != p.Leader && !r.isUnlisted(id) {
+	for _, id := range p.InSync {
+		if r.EnsureBroker(id).Address == "" && id != p.Leader && !r.isUnlisted(id) {
 			r.Unlisted = append(r.Unlisted, id)
 		}
 	}
@@ -48,7 +47,7 @@ func (r *reader) readListenerName(ctx context.Context) error {
 	if len(r.Unlisted) == 0 || len(r.Living()) == 0 {
 		return nil
 	}
-	b := r.broker(r.source())
+	b := r.EnsureBroker(r.source())
 	req := client.ConfigsRequest([]string{"advertised.listeners", "listeners"}, client.BrokerResource(b.ID))
 	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", b.ID, req)
 	if err != nil {

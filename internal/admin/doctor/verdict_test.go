@@ -91,7 +91,10 @@ func TestHiddenLeaderGetsNoElection(t *testing.T) {
 	kill(c, 3, false)
 	p := &c.Topics[0].Partitions[1]
 	c.Brokers[0].Address, c.Brokers[1].State, p.Leader = "here:9092", admin.Down, -1
-	(&reader{nil, c}).noteUnlisted(kmsg.MetadataResponseTopicPartition{ErrorCode: kerr.ListenerNotFound.Code, Leader: -1, ISR: p.InSync})
+	described := kmsg.MetadataResponseTopic{Partitions: []kmsg.MetadataResponseTopicPartition{
+		{ErrorCode: kerr.ListenerNotFound.Code, Leader: -1, ISR: p.InSync},
+	}}
+	(&reader{nil, c}).noteUnlisted(admin.NewTopic("t", described).Partitions[0])
 	text := fmt.Sprint(Check(c), c.LeaderChoices(*p, []Replica{{Broker: 1, Alive: true}, {Broker: 2}}))
 	if !strings.Contains(text, "broker 2 lacks the listener") || strings.Contains(text, "unclean") || strings.Contains(text, "start broker 2") {
 		t.Error(text)

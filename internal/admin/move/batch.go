@@ -22,7 +22,7 @@ func (r *runner) startBatch(ctx context.Context, planned []balance.Move) (batch 
 		return batch, err
 	}
 	if skipped := balance.Without(Plan{Moves: planned}.partitions(), batch.partitions()...); len(skipped) > 0 {
-		r.Env.Errorf("skipping %s, because the replicas have changed since the plan was made, "+
+		r.remarkf("skipping %s, because the replicas have changed since the plan was made, "+
 			"or a target is drained or lacks space now", cli.Some(skipped))
 	}
 	if err := retry(ctx, func() error { return r.requestDirs(ctx, batch.selectDirs(batch.Moves)) }); err != nil {
@@ -103,13 +103,15 @@ func (r *runner) watch(ctx context.Context, p Plan) (map[balance.ID]string, erro
 	if len(p.Moves) == 0 {
 		return nil, nil
 	}
-	defer r.Env.Status("")
 	defer func() { r.brokerTimeout = quickTimeout }()
 	givenUp, blockedSince := map[balance.ID]string{}, map[balance.ID]time.Time{}
 	return givenUp, r.follow(ctx, p, func(moves []Running) error {
 		return r.whileOwner(ctx, func(state) error {
 			now := time.Now()
-			r.Observe(r.meter.Measure(now, moves))
+			progress := r.meter.Measure(now, moves) // it also sets the problems
+			if r.Observe != nil {
+				r.Observe(progress)
+			}
 			var lost []Running
 			for _, m := range moves {
 				if !m.isBlocked {
@@ -165,7 +167,7 @@ func (r *runner) checkEnded(ctx context.Context, moves []balance.Move) error {
 		}
 	}
 	if len(redirected) > 0 {
-		r.Env.Errorf("someone else has reassigned %s, which the run accepts", cli.Some(redirected))
+		r.remarkf("someone else has reassigned %s, which the run accepts", cli.Some(redirected))
 	}
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	fake "weir/test/harness/fakecluster"
 )
@@ -19,7 +18,7 @@ import (
 func TestBatchWaitsLongerForASilentBrokerBeforeItGivesUp(t *testing.T) {
 	fake.Run(t, func(c *fake.Cluster) {
 		c.Do(func(s *fake.State) { s.Sick = ids{3} })
-		r := newRunner(newEngine(c.Client), Run{Env: &cli.Env{Stderr: t.Output()}})
+		r := newRunner(newEngine(c.Client), Run{})
 		r.Plan = planCopy("t", 1, 3)
 		var timeouts []time.Duration
 		r.Observe = func(Progress) { timeouts = append(timeouts, r.brokerTimeout) }
@@ -34,7 +33,7 @@ func TestBatchKeepsThePlannedDiskOfASilentBroker(t *testing.T) {
 	runAfter(t, "silent", func(s *fake.State) { s.Sick = ids{3} }, func(c *fake.Cluster) {
 		p := planCopy("t", 1, 3)
 		p.dirs = map[balance.Replica]string{{ID: p.Moves[0].ID, Broker: 3}: "/b"}
-		run := Run{Plan: p, Env: &cli.Env{Stderr: t.Output()}}
+		run := Run{Plan: p}
 		c.Expect(run.Execute(c.Ctx, c.Client), "does not respond")
 		expectChosen(c, "/b")
 	})
@@ -43,7 +42,7 @@ func TestBatchKeepsThePlannedDiskOfASilentBroker(t *testing.T) {
 func TestPlanningIsRetriedAfterALongWaitForOthers(t *testing.T) {
 	runAfter(t, "long", reassign(1, 4), func(c *fake.Cluster) {
 		end, failure := time.Now().Add(2*retryTimeout), errors.New("no controller")
-		run := Run{Leaving: ids{2}, Env: &cli.Env{Stderr: t.Output()}}
+		run := Run{Leaving: ids{2}}
 		run.Observe = func(Progress) {
 			if time.Now().After(end) {
 				c.Do(finish)
@@ -92,7 +91,7 @@ func TestRunNamesTheOldBrokersWhoseRatesItCannotChange(t *testing.T) {
 		x.expectPrinted(c, "broker 2 does not respond, so the throttle may not apply")
 		x.expectPrinted(c, "no response from broker 3, so a throttle stays there")
 		c.Do(func(s *fake.State) { s.Fenced = nil })
-		c.Expect(CancelRun(c.Ctx, &cli.Env{Stderr: t.Output()}, c.Client, ""), "")
+		c.Expect(CancelRun(c.Ctx, c.Client, "", Observer{}), "")
 		expectNoThrottles(c)
 		c.ExpectConfigs("3", 0)
 	})

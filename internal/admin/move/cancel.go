@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -57,7 +56,7 @@ func Cancel(ctx context.Context, c *client.Client, moves []Running) error {
 		}
 	}
 	if slices.ContainsFunc(moves, Running.InRun) {
-		err = newRunner(e, Run{Env: &cli.Env{Stderr: io.Discard}}).takeOverAndCancel(ctx)
+		err = newRunner(e, Run{}).takeOverAndCancel(ctx)
 	}
 	if err := errors.Join(err, e.revert(ctx, p)); err != nil {
 		return err
@@ -203,13 +202,28 @@ func (e *Engine) cancelOnDisk(ctx context.Context, r Running) error {
 	return err
 }
 
-// ReviewCancel warns of the partitions that Cancel would leave with too few replicas in sync for writes.
-func ReviewCancel(ctx context.Context, c *client.Client, moves []Running) (warnings []string, _ error) {
+// ReviewCancel warns if Cancel would end a run, or leave partitions with too few replicas in sync for writes.
+func ReviewCancel(ctx context.Context, c *client.Client, moves []Running) ([]string, error) {
+	i := slices.IndexFunc(moves, Running.InRun)
+	warnings, err := warnOfWeakened(ctx, c, moves, i >= 0)
+	if i >= 0 {
+		warnings = append(warnings, fmt.Sprintf("%s belongs to %s, which ends with all its moves and cordons.",
+			moves[i].Partition, moves[i].StartedBy))
+	}
+	return warnings, err
+}
+
+// ReviewCancelRun warns if CancelRun would leave partitions with too few replicas in sync for writes.
+func ReviewCancelRun(ctx context.Context, c *client.Client) ([]string, error) {
+	return warnOfWeakened(ctx, c, nil, true)
+}
+
+func warnOfWeakened(ctx context.Context, c *client.Client, moves []Running, endsRun bool) (warnings []string, _ error) {
 	e, err := Connect(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	weakened, err := e.findWeakened(ctx, moves)
+	weakened, err := e.findWeakened(ctx, moves, endsRun)
 	if err != nil || len(weakened) == 0 {
 		return nil, err
 	}
@@ -242,14 +256,14 @@ func ReviewCancel(ctx context.Context, c *client.Client, moves []Running) (warni
 
 // findWeakened returns the partitions from which Cancel takes a new replica that is in sync while an old one is not,
 // and how many stay in sync. A partition with all its replicas in sync takes writes, however few they are.
-func (e *Engine) findWeakened(ctx context.Context, moves []Running) (map[balance.ID]int, error) {
+func (e *Engine) findWeakened(ctx context.Context, moves []Running, endsRun bool) (map[balance.ID]int, error) {
 	var cancelled []balance.Move
 	for _, m := range moves {
 		if !m.BetweenDisks() { // such a move changes no ISR, and cancelling it needs no right on its topic
 			cancelled = append(cancelled, m.move())
 		}
 	}
-	if slices.ContainsFunc(moves, Running.InRun) {
+	if endsRun {
 		l, _, err := e.ReadLedger(ctx)
 		if err != nil {
 			return nil, err

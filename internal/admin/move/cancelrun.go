@@ -4,27 +4,20 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/admin/client"
-	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 )
 
-const cordonKey = "cordoned.log.dirs"
-
 // CancelRun ends the cluster's unfinished run, whichever process drives it.
-func CancelRun(ctx context.Context, env *cli.Env, c *client.Client, connectFlags string) error {
+func CancelRun(ctx context.Context, c *client.Client, connectFlags string, o Observer) error {
 	e, err := Connect(ctx, c)
 	if err != nil {
 		return err
 	}
-	e.hint = env.Hint
-	return newRunner(e, Run{Env: env, ConnectFlags: connectFlags}).takeOverAndCancel(ctx)
+	return newRunner(e, Run{ConnectFlags: connectFlags, Observer: o}).takeOverAndCancel(ctx)
 }
 
 func (r *runner) takeOverAndCancel(ctx context.Context) error {
@@ -34,7 +27,7 @@ func (r *runner) takeOverAndCancel(ctx context.Context) error {
 	}
 	if s.Empty() {
 		r.releaseBrokerRates(ctx) // the run may have been killed just before that
-		r.Env.Errorf("nothing to cancel")
+		r.remarkf("nothing to cancel")
 		return nil
 	}
 	if err := r.commit(ctx, s.Claim(r.owner, s.Leaving), nil); err != nil {
@@ -83,13 +76,13 @@ func (r *runner) cancel(ctx context.Context) error {
 	if _, err := r.closeJournal(ctx); err != nil {
 		return err
 	}
-	r.Env.Errorf("cancelled; finished moves stay and the throttles of this run are removed. " +
+	r.remarkf("cancelled; finished moves stay and the throttles of this run are removed. " +
 		"--execute continues from here")
 	if len(left) > 0 {
 		return left
 	}
 	for _, c := range s.Cordons {
-		r.Env.Errorf("the run's cordon of broker %d is lifted", c.Broker)
+		r.remarkf("the run's cordon of broker %d is lifted", c.Broker)
 	}
 	return nil
 }
@@ -104,63 +97,4 @@ func (r *runner) keepThrottled(ctx context.Context, moves []balance.Move) error 
 		running := slices.DeleteFunc(slices.Clone(moves), func(m balance.Move) bool { return !m.Running(now[m.ID]) })
 		return r.throttle(ctx, Plan{Moves: running, Rate: cmp.Or(r.Plan.Rate, balance.DefaultRate)})
 	})
-}
-
-// cordon keeps new partitions off a live broker.
-func (r *runner) cordon(ctx context.Context, s state, id int32) error {
-	res, err := r.c.Configs(ctx, false, client.BrokerResource(id))
-	if err != nil {
-		return err
-	}
-	for _, c := range res[0].Configs {
-		if c.Name != cordonKey || c.Value == nil {
-			continue
-		}
-		entry := balance.Cordon{Broker: id}
-		if c.Source == kmsg.ConfigSourceDynamicBrokerConfig {
-			entry.Before = *c.Value
-		}
-		if !slices.ContainsFunc(s.Cordons, func(c balance.Cordon) bool { return c.Broker == id }) {
-			if err := r.commit(ctx, []balance.Edit{entry.Record()}, nil); err != nil {
-				return err
-			}
-		}
-		return r.c.Alter(ctx, client.BrokerResource(id), client.Set(cordonKey, "*"))
-	}
-	return fmt.Errorf("it does not support %s", cordonKey)
-}
-
-// liftCordons returns those that stay, because only a running broker accepts a change of its own configs.
-func (r *runner) liftCordons(ctx context.Context, cordons []balance.Cordon) (left leftovers) {
-	for _, c := range cordons {
-		if err := r.liftCordon(ctx, c); err != nil {
-			left = append(left, fmt.Sprintf("broker %d stays cordoned (%v); once it runs:\n  %s",
-				c.Broker, err, r.formatUncordon(c)))
-		}
-	}
-	return left
-}
-
-func (r *runner) liftCordon(ctx context.Context, c balance.Cordon) error {
-	ctx, cancel := context.WithTimeout(ctx, slowTimeout)
-	defer cancel()
-	change := client.Set(cordonKey, c.Before)
-	if c.Before == "" {
-		change = client.Unset(cordonKey)
-	}
-	return retry(ctx, func() error {
-		if len(r.keepLive(ctx, []int32{c.Broker})) == 0 {
-			return finalError{errors.New("it is down")}
-		}
-		return r.c.Alter(ctx, client.BrokerResource(c.Broker), change)
-	})
-}
-
-// formatUncordon returns the command line that undoes a cordon.
-func (r *runner) formatUncordon(c balance.Cordon) string {
-	line := fmt.Sprintf("weir configs %s --alter --entity-type brokers --entity-name %d", r.ConnectFlags, c.Broker)
-	if c.Before == "" {
-		return line + " --delete-config " + cordonKey
-	}
-	return line + " --add-config " + cli.Quote(cordonKey+"=["+c.Before+"]")
 }

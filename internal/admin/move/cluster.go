@@ -28,22 +28,19 @@ const (
 // readBrokers returns all registered brokers and the ids of the live ones, of which there is at least one.
 // The drained ones come last among those, because they may be slow to respond.
 func (e *Engine) readBrokers(ctx context.Context) (all []balance.Broker, live []int32, err error) {
-	res, err := e.c.Cluster(ctx, "describeCluster", true)
-	if err != nil {
+	var c admin.Cluster
+	if err := c.ReadBrokers(ctx, e.c); err != nil {
 		return nil, nil, err
 	}
-	slices.SortFunc(res.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int {
-		return cmp.Compare(a.NodeID, b.NodeID)
-	})
 	var drained []int32
-	for _, b := range res.Brokers {
-		all = append(all, balance.Broker{ID: b.NodeID, Rack: *cmp.Or(b.Rack, new(""))})
+	for _, b := range c.Brokers {
+		all = append(all, balance.Broker{ID: b.ID, Rack: b.Rack})
 		switch {
-		case b.IsFenced:
-		case e.isDrained(b.NodeID):
-			drained = append(drained, b.NodeID)
+		case !b.Alive():
+		case e.isDrained(b.ID):
+			drained = append(drained, b.ID)
 		default:
-			live = append(live, b.NodeID)
+			live = append(live, b.ID)
 		}
 	}
 	live = append(live, drained...)
@@ -53,13 +50,13 @@ func (e *Engine) readBrokers(ctx context.Context) (all []balance.Broker, live []
 	return all, live, err
 }
 
-// ask sends a request to the first live broker. Reading from one broker keeps metadata from going back in time.
-func ask[R kmsg.Response](ctx context.Context, e *Engine, req kmsg.Request) (res R, err error) {
+// chooseSource returns the first live broker. Reading from one broker keeps metadata from going back in time.
+func (e *Engine) chooseSource(ctx context.Context) (int32, error) {
 	_, live, err := e.readBrokers(ctx)
 	if err != nil {
-		return res, err
+		return 0, err
 	}
-	return client.SendTo[R](ctx, e.c, kmsg.NameForKey(req.Key()), live[0], req)
+	return live[0], nil
 }
 
 // askEach returns the responses of the live brokers among ids. The caller treats the others as unknown.
@@ -209,8 +206,7 @@ func listTopics(moves []balance.Move) []string {
 }
 
 func (e *Engine) readReassignments(ctx context.Context) ([]admin.Reassignment, error) {
-	listed, err := e.c.Reassignments(ctx)
-	return admin.NewReassignments(listed), err
+	return admin.ReadReassignments(ctx, e.c, client.Routed)
 }
 
 // readPartitions describes the topics of the moves.
@@ -223,40 +219,35 @@ func (e *Engine) readPartitions(ctx context.Context, moves []balance.Move) (map[
 
 // readTopics describes the partitions of some topics, or of all for nil.
 func (e *Engine) readTopics(ctx context.Context, topics []string) (map[balance.ID]balance.Partition, error) {
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	running, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, e, req)
+	source, err := e.chooseSource(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out, denial, err := e.readMetadata(ctx, topics)
-	if err := cmp.Or(err, denial); err != nil {
+	running, err := admin.ReadReassignments(ctx, e.c, source)
+	if err != nil {
 		return nil, err
 	}
-	for _, m := range admin.NewReassignments(running.Topics) {
-		if p, ok := out[m.Name()]; ok {
-			p.Replicas, p.Adding, p.Removing = m.Replicas, m.Adding, m.Removing
-			out[p.ID] = p
-		}
+	out, denial, err := e.readMetadata(ctx, source, topics, running)
+	if err := cmp.Or(err, denial); err != nil {
+		return nil, err
 	}
 	return out, nil
 }
 
-// readMetadata is readTopics without the reassignments. It leaves out refused topics, and returns one cause.
+// readMetadata is readTopics with known reassignments. It leaves out refused topics, and returns one cause.
 func (e *Engine) readMetadata(
-	ctx context.Context, topics []string,
+	ctx context.Context, source int32, topics []string, running []admin.Reassignment,
 ) (_ map[balance.ID]balance.Partition, refusal, _ error) {
-	res, err := ask[*kmsg.MetadataResponse](ctx, e, client.MetadataRequest(topics...))
+	c := admin.Cluster{Reassignments: running}
+	refused, err := c.ReadTopics(ctx, e.c, source, topics...)
 	if err != nil {
 		return nil, nil, err
 	}
-	out := map[balance.ID]balance.Partition{}
-	for _, t := range res.Topics {
-		refusal = cmp.Or(refusal, ignoreDeleted(client.Refused(t.ErrorCode, nil)))
-		for _, p := range t.Partitions {
-			id := balance.ID{Topic: *cmp.Or(t.Topic, new("")), Partition: p.Partition}
-			out[id] = balance.Partition{ID: id, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
-		}
+	for _, t := range refused {
+		refusal = cmp.Or(refusal, ignoreDeleted(t.Err))
 	}
+	out := map[balance.ID]balance.Partition{}
+	c.EachPartition(func(_ admin.Topic, p admin.Partition) { out[p.Name()] = c.Placement(p) })
 	return out, refusal, nil
 }
 

@@ -36,7 +36,12 @@ func (e *Engine) readConfigs(ctx context.Context, topics ...string) (configs, er
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
 		resources = append(resources, resourceOf(moving.Edit{Edit: balance.Edit{Topic: topic}}))
 	}
-	res, err := ask[*kmsg.DescribeConfigsResponse](ctx, e, client.ConfigsRequest(nil, resources...))
+	source, err := e.chooseSource(ctx)
+	if err != nil {
+		return nil, err
+	}
+	req := client.ConfigsRequest(nil, resources...)
+	res, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, e.c, "DescribeConfigs", source, req)
 	if err != nil {
 		return nil, err
 	}
@@ -75,11 +80,11 @@ func (e *Engine) readTopicSettings(ctx context.Context, topics []string) (config
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	_, live, err := e.readBrokers(ctx)
+	source, err := e.chooseSource(ctx)
 	if err != nil {
 		return nil, err
 	}
-	values, err := e.c.TopicConfigs(ctx, live[0], topics,
+	values, err := e.c.TopicConfigs(ctx, source, topics,
 		minISRKey, config.TieredKey, balance.LeaderSide.ReplicasKey(), balance.FollowerSide.ReplicasKey())
 	all := configs{}
 	for topic := range values {

@@ -6,7 +6,8 @@
 //	review.go    what any plan will do, in words
 //	run.go       starts moves, and follows them to their end
 //	journal.go   runs the plan of a rebalance or a decommission in batches; batch.go runs one of those
-//	cancel.go    takes back moves; cancelrun.go takes back a whole run, with its cordons
+//	events.go    what a run tells and asks its user; cordon.go keeps new partitions off the brokers that it empties
+//	cancel.go    takes back moves; cancelrun.go takes back a whole run
 //	list.go      the running moves, and what holds them up; progress.go watches them over time
 //	throttle.go  sets, changes and removes throttles
 //	cluster.go   reads brokers, partitions and disks; configs.go reads and changes configs
@@ -24,12 +25,12 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/base/clock"
+	"weir/internal/base/poll"
 )
 
 const (
-	// Polls slow down, so that a small move ends soon and a long one costs the brokers little.
-	firstPoll, slowestPoll = 50 * time.Millisecond, 2 * time.Second
-	retryInterval          = 250 * time.Millisecond
+	slowestPoll   = 2 * time.Second
+	retryInterval = 250 * time.Millisecond
 	// retryTimeout outlasts a failover or a quick restart.
 	retryTimeout = time.Minute
 	// lagTimeout is how long a broker's metadata may be behind the controller's.
@@ -84,11 +85,6 @@ func (e *Engine) readDrains(ctx context.Context) error {
 
 func (e *Engine) isDrained(broker int32) bool { return slices.Contains(e.drained, broker) }
 
-func pause(ctx context.Context, d time.Duration) error {
-	clock.Sleep(ctx, clock.System{}, d)
-	return ctx.Err()
-}
-
 // finalError is a failure that no retry can cure.
 type finalError struct{ error }
 
@@ -106,25 +102,20 @@ func retry(ctx context.Context, step func() error) error {
 		if err == nil || isFinal(err) || time.Now().After(deadline) {
 			return err
 		}
-		if stopped := pause(ctx, retryInterval); stopped != nil {
-			return errors.Join(stopped, err)
+		clock.Sleep(ctx, clock.System{}, retryInterval)
+		if ctx.Err() != nil {
+			return errors.Join(ctx.Err(), err)
 		}
 	}
 }
 
-// poll repeats a step until it reports that it is done. It bears failures for as long as a failover takes.
-func poll(ctx context.Context, step func() (done bool, _ error)) error {
-	for interval := firstPoll; ; interval = min(interval*3/2, slowestPoll) {
-		var done bool
+// await repeats a step until it reports that it is done. It bears failures for as long as a failover takes.
+func await(ctx context.Context, step func() (done bool, _ error)) error {
+	return poll.Until(ctx, slowestPoll, func() (done bool, _ error) {
 		err := retry(ctx, func() (err error) {
 			done, err = step()
 			return err
 		})
-		if done || err != nil {
-			return err
-		}
-		if err := pause(ctx, interval); err != nil {
-			return err
-		}
-	}
+		return done, err
+	})
 }

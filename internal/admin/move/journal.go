@@ -5,16 +5,20 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"weir/internal/admin/client"
-	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/moving"
 )
 
 // maxRounds bounds how often a decommission plans again for what has changed meanwhile.
 const maxRounds = 5
+
+// ErrNewWarnings ends a run whose user has not accepted its new plan.
+var ErrNewWarnings = errors.New("the rest of the run was planned again, and the new warnings are not accepted")
 
 var (
 	errTakenOver     = finalError{errors.New("another process has cancelled or taken over this run")}
@@ -28,22 +32,27 @@ type Run struct {
 	Owners  []balance.Owner                     // of the unfinished run beside which the plan was made
 	Replan  func(context.Context) (Plan, error) // plans for the cluster as it is now
 
-	Env          *cli.Env
 	ConnectFlags string // for the commands that it suggests
-	// Observe, unless nil, receives the progress in place of the terminal, first when the run is claimed.
-	Observe func(Progress)
+	Observer
 }
 
 type runner struct {
 	*Engine
 	Run
-	owner  balance.Owner
-	meter  Meter
-	warned []string
+	owner    balance.Owner
+	meter    Meter
+	accepted map[harm]bool
+	cordons  map[int32]error // the result of the last attempt, for each leaving broker
 }
 
 func newRunner(e *Engine, run Run) *runner {
-	return &runner{Engine: e, Run: run, owner: balance.Owner("command-" + rand.Text()[:8]), warned: run.Plan.Warnings}
+	e.hint = run.hintf
+	r := &runner{
+		Engine: e, Run: run, owner: balance.Owner("command-" + rand.Text()[:8]),
+		accepted: map[harm]bool{}, cordons: map[int32]error{},
+	}
+	r.accept(run.Plan.Review)
+	return r
 }
 
 // state is the journal with the defaults that hold it.
@@ -90,7 +99,6 @@ func (run Run) Execute(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	e.hint = run.Env.Hint
 	s, err := e.readState(ctx)
 	if err != nil {
 		return err
@@ -107,9 +115,9 @@ func (run Run) Execute(ctx context.Context, c *client.Client) error {
 	defer stop()
 	failure := r.cancel(cleanup)
 	if errors.As(failure, new(leftovers)) {
-		r.Env.Errorf("%v", failure)
+		r.remarkf("%v", failure)
 	} else if failure != nil {
-		r.Env.Errorf("moves and throttles may remain (%v); resume with --execute or clean up with --cancel", failure)
+		r.remarkf("moves and throttles may remain (%v); resume with --execute or clean up with --cancel", failure)
 	}
 	return err
 }
@@ -118,11 +126,7 @@ func (r *runner) execute(ctx context.Context, s state) error {
 	if err := r.claim(ctx, s); err != nil {
 		return err
 	}
-	if r.Observe == nil {
-		r.Observe = NewPrinter(r.Env)
-	} else {
-		r.Observe(Progress{Total: r.Plan.Copied(), Text: "starting"})
-	}
+	r.notify(Claimed, "")
 	if !s.Empty() {
 		if err := r.resume(ctx); err != nil {
 			return err
@@ -135,16 +139,16 @@ func (r *runner) execute(ctx context.Context, s state) error {
 	if err != nil {
 		return err
 	}
-	r.Env.Errorf("done; the throttles of this run are removed")
+	r.remarkf("done; the throttles of this run are removed")
 	for _, id := range r.Leaving {
-		r.Env.Hint("broker %d is empty: check weir safe-to-stop %[1]d, stop it, "+
+		r.hintf("broker %d is empty: check weir safe-to-stop %[1]d, stop it, "+
 			"then run weir cluster unregister --id %[1]d", id)
 	}
 	for _, c := range cordons {
 		if c.Before == "*" {
 			c.Before = "" // restoring it would keep the broker cordoned
 		}
-		r.Env.Hint("to keep broker %d instead, lift its cordon and then run weir rebalance: %s",
+		r.hintf("to keep broker %d instead, lift its cordon and then run weir rebalance: %s",
 			c.Broker, r.formatUncordon(c))
 	}
 	return nil
@@ -156,16 +160,7 @@ func (r *runner) claim(ctx context.Context, s state) error {
 	if err := r.commit(ctx, edits, nil); err != nil {
 		return err
 	}
-	_, live, err := r.readBrokers(ctx)
-	for _, id := range live {
-		if !slices.Contains(r.Leaving, id) {
-			continue
-		}
-		if err := r.cordon(ctx, s, id); err != nil {
-			r.Env.Errorf("cannot cordon broker %d, so new partitions may still be placed on it: %v", id, err)
-		}
-	}
-	return err
+	return r.cordonLeaving(ctx)
 }
 
 // resume finishes the moves that an earlier process has started, and plans the rest again.
@@ -198,6 +193,9 @@ func (r *runner) reachGoal(ctx context.Context) error {
 		if len(r.Leaving) == 0 || failure != nil && !r.canPlanAround(failure) {
 			return failure
 		}
+		if err := r.cordonLeaving(ctx); err != nil { // one that could not be cordoned may have returned
+			return errors.Join(failure, err)
+		}
 		if err := r.replan(ctx); err != nil {
 			return errors.Join(failure, err)
 		}
@@ -218,7 +216,7 @@ func (r *runner) canPlanAround(err error) bool {
 	if len(r.Leaving) == 0 || !errors.As(err, new(blockedError)) {
 		return false
 	}
-	r.Env.Errorf("%v; planning again", err)
+	r.remarkf("%v; planning again", err)
 	return true
 }
 
@@ -246,7 +244,7 @@ func (r *runner) awaitOthers(ctx context.Context) error {
 	return err
 }
 
-// replan replaces the plan, and prints the warnings that are new.
+// replan replaces the plan, if its user accepts the warnings that are new.
 func (r *runner) replan(ctx context.Context) error {
 	if err := r.awaitOthers(ctx); err != nil {
 		return err
@@ -258,11 +256,36 @@ func (r *runner) replan(ctx context.Context) error {
 		}
 		return err
 	})
-	for _, warning := range balance.Without(r.Plan.Warnings, r.warned...) {
-		r.Env.Errorf("Warning: %s", warning)
-		r.warned = append(r.warned, warning)
+	if err != nil {
+		return err
 	}
-	return err
+	return r.confirmPlan(ctx)
+}
+
+// confirmPlan asks about the harm that the user has not accepted yet.
+func (r *runner) confirmPlan(ctx context.Context) error {
+	warnings := slices.DeleteFunc(slices.Clone(r.Plan.Warnings), func(warning string) bool {
+		return !slices.ContainsFunc(r.Plan.listHarms(warning), func(h harm) bool { return !r.accepted[h] })
+	})
+	if len(warnings) == 0 {
+		return nil
+	}
+	if r.Confirm == nil {
+		return fmt.Errorf("%w:\n%s", ErrNewWarnings, strings.Join(warnings, "\n"))
+	}
+	if err := r.Confirm(ctx, warnings); err != nil {
+		return err
+	}
+	r.accept(r.Plan.Review)
+	return nil
+}
+
+func (r *runner) accept(review Review) {
+	for _, warning := range review.Warnings {
+		for _, h := range review.listHarms(warning) {
+			r.accepted[h] = true
+		}
+	}
 }
 
 func (r *runner) runPlan(ctx context.Context) error {
@@ -311,9 +334,9 @@ func (r *runner) releaseBrokerRates(ctx context.Context) {
 	})
 	isNeeded := len(l.Copies)+len(l.Disks) > 0 || !l.Journal.Empty()
 	if err != nil {
-		r.Env.Errorf("Warning: throttles may remain on single brokers, which weir move wait removes: %v", err)
+		r.remarkf("Warning: throttles may remain on single brokers, which weir move wait removes: %v", err)
 	} else if len(l.Brokers()) > 0 && !isNeeded {
-		r.Env.Errorf("Warning: there is no response from %s, so a throttle stays there; "+
+		r.remarkf("Warning: there is no response from %s, so a throttle stays there; "+
 			"weir move wait removes it later", nameBrokers(l.Brokers()))
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	fake "weir/test/harness/fakecluster"
 )
@@ -48,7 +47,7 @@ func (x *testRun) execute(ctx context.Context, c *fake.Cluster) error {
 	}
 	run := Run{
 		Plan: Plan{Moves: x.moves, Rate: 1000}, Leaving: x.leaving, Replan: replan,
-		Env: &cli.Env{Stderr: &x.printed}, Observe: observe,
+		Observe: observe, Notify: func(e Event) { x.printed.WriteString(e.Text + "\n") },
 	}
 	return run.Execute(ctx, c.Client)
 }
@@ -207,7 +206,7 @@ func TestMoveThatCannotBeCancelledKeepsItsThrottleOutsideTheRun(t *testing.T) {
 	fake.Run(t, func(c *fake.Cluster) {
 		c.Do(beginRebalance)
 		c.Do(func(s *fake.State) { s.T.Leader, s.T.ISR = 3, ids{3} })
-		err := CancelRun(c.Ctx, &cli.Env{Stderr: t.Output()}, c.Client, "")
+		err := CancelRun(c.Ctx, c.Client, "", Observer{})
 		c.Expect(err, "that move goes on with its throttle")
 		left := mustList(c)
 		if len(left) != 1 || left[0].StartedBy != byMove || left[0].Rate != balance.DefaultRate {
@@ -252,7 +251,7 @@ func TestOldKafkaGetsARateOnEachBroker(t *testing.T) {
 
 func TestOldKafkaShowsAndChangesTheRateThatApplies(t *testing.T) {
 	runAfter(t, "old", func(s *fake.State) { s.OldKafka = true }, func(c *fake.Cluster) {
-		c.Do(beginRebalance) // as 0.7 began it
+		c.Do(beginRebalance) // without rates on the brokers
 		c.Do(set("", balance.LeaderSide.RateKey(), "5"))
 		expectRate(c, 0)
 		c.Expect(RateChange{Rate: 7}.Apply(c.Ctx, c.Client), "")

@@ -154,7 +154,7 @@ func (e *Engine) readMoving(ctx context.Context, s *snapshot, begun []DirMove) (
 		moves = append(moves, balance.Move{ID: m.ID})
 	}
 	if len(moves) > 0 {
-		s.partitions, _, err = e.readMetadata(ctx, listTopics(moves))
+		s.partitions, _, err = e.readMetadata(ctx, s.live[0], listTopics(moves), nil)
 	}
 	for _, m := range begun {
 		if slices.Contains(s.partitions[m.ID].Replicas, m.Broker) {

@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"weir/internal/admin"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 )
@@ -20,9 +21,9 @@ func placeOnBrokers(
 		case slices.Contains(drained, id):
 			return nil, refuseDrained(id)
 		case c.Disks[id] == nil && c.Broker(id).Role != balance.Open:
-			return nil, cli.Failf("broker %d is down or has no working disk, so it takes no replicas", id)
+			return nil, admin.Refusef("broker %d is down or has no working disk, so it takes no replicas", id)
 		case c.Broker(id).Role != balance.Open:
-			return nil, cli.Failf("broker %d is cordoned, as after a decommission, so it takes no replicas; "+
+			return nil, admin.Refusef("broker %d is cordoned, as after a decommission, so it takes no replicas; "+
 				"to use it again, remove its setting cordoned.log.dirs", id)
 		}
 	}
@@ -40,9 +41,9 @@ func placeOnBrokers(
 		case p.Reassigning() && !m.Running(p):
 			return nil, refuseMoving(p.ID)
 		case p.Leader < 0:
-			return nil, cli.Failf("%s has no leader to copy from; weir doctor shows why", p.ID)
+			return nil, admin.Refusef("%s has no leader to copy from; weir doctor shows why", p.ID)
 		case len(m.To) < len(m.From) && len(lagging) > 0 && !m.Running(p): // the controller would wait for it
-			return nil, cli.Failf("%s cannot lose replicas while it keeps one on broker %d, which is not in sync; "+
+			return nil, admin.Refusef("%s cannot lose replicas while it keeps one on broker %d, which is not in sync; "+
 				"keep others with --to, or wait for that broker", p.ID, lagging[0])
 		}
 		moves = append(moves, m)
@@ -54,7 +55,7 @@ func placeOnBrokers(
 func chooseTargets(c *balance.Cluster, drained []int32, chosen []balance.Partition, r Request) ([][]int32, error) {
 	if len(r.Partitions) == 1 && len(r.From) == 0 && len(r.To) > 0 {
 		if factor := cmp.Or(r.Replicas, len(chosen[0].Target())); factor != len(r.To) {
-			return nil, cli.Failf("%s needs a replication factor of %d, but --to lists %d; "+
+			return nil, admin.Refusef("%s needs a replication factor of %d, but --to lists %d; "+
 				"--from moves a single replica, and --replicas %[3]d changes the replication factor",
 				chosen[0].ID, factor, len(r.To))
 		}
@@ -122,7 +123,7 @@ func adopt(model *balance.Cluster, chosen []balance.Partition, plan balance.Plan
 		if s.Obstacle == balance.TooFewBrokers {
 			return refuseTooFew(model.Brokers, chosen, s.ID)
 		}
-		return cli.Failf("%s cannot move: %s", s.ID, s.Obstacle)
+		return admin.Refusef("%s cannot move: %s", s.ID, s.Obstacle)
 	}
 	targets := map[balance.ID][]int32{}
 	for _, m := range plan.Moves {
@@ -148,7 +149,7 @@ func refuseTooFew(brokers []balance.Broker, chosen []balance.Partition, id balan
 		available = "only " + nameBrokers(slices.Sorted(slices.Values(open)))
 	}
 	i := slices.IndexFunc(chosen, func(p balance.Partition) bool { return p.ID == id })
-	return cli.Failf("%s cannot move: each replica needs a broker of its own, and %s can take one; it is on %s",
+	return admin.Refusef("%s cannot move: each replica needs a broker of its own, and %s can take one; it is on %s",
 		id, available, nameBrokers(chosen[i].Replicas))
 }
 
@@ -187,7 +188,7 @@ func placeOnDisk(c *balance.Cluster, chosen []balance.Partition, r Request) (mov
 			return !slices.Contains(p.Replicas, broker)
 		})
 		if len(held) == 0 {
-			return nil, cli.Failf("broker %d has no replica of these partitions", broker)
+			return nil, admin.Refusef("broker %d has no replica of these partitions", broker)
 		}
 		for _, p := range held {
 			from, bytes := findLog(disks, p.ID)
@@ -199,11 +200,12 @@ func placeOnDisk(c *balance.Cluster, chosen []balance.Partition, r Request) (mov
 			case p.Reassigning() || slices.ContainsFunc(disks, arrivesElsewhere):
 				return nil, refuseMoving(p.ID)
 			case from == "":
-				return nil, cli.Failf("the replica of %s on broker %d is offline; weir doctor shows why", p.ID, broker)
+				return nil, admin.Refusef("the replica of %s on broker %d is offline; weir doctor shows why",
+					p.ID, broker)
 			case from == to.Path:
 				continue
 			case to.Cordoned:
-				return nil, cli.Failf("%s of broker %d is cordoned, so it takes no replicas", to.Path, broker)
+				return nil, admin.Refusef("%s of broker %d is cordoned, so it takes no replicas", to.Path, broker)
 			}
 			moves = append(moves, DirMove{balance.Replica{ID: p.ID, Broker: broker}, from, to.Path, bytes})
 		}
@@ -213,7 +215,7 @@ func placeOnDisk(c *balance.Cluster, chosen []balance.Partition, r Request) (mov
 
 func findDisk(disks []balance.Disk, broker int32, dir string) (balance.Disk, error) {
 	if len(disks) == 0 {
-		return balance.Disk{}, cli.Failf("broker %d is down or drained, or has no working disk", broker)
+		return balance.Disk{}, admin.Refusef("broker %d is down or drained, or has no working disk", broker)
 	}
 	var paths []string
 	for _, d := range disks {
@@ -222,7 +224,7 @@ func findDisk(disks []balance.Disk, broker int32, dir string) (balance.Disk, err
 		}
 		paths = append(paths, d.Path)
 	}
-	return balance.Disk{}, cli.Failf("broker %d has no working log directory %q, only %s",
+	return balance.Disk{}, admin.Refusef("broker %d has no working log directory %q, only %s",
 		broker, dir, cli.Join(paths, ", "))
 }
 

@@ -40,6 +40,7 @@ type Plan struct {
 	Review
 
 	KeepsLeaders bool // the plan is out of date if it would remove a replica that leads
+	TopicSize    int  // of a plan for a whole topic: it is out of date with any other number of partitions
 	mustLead     bool // the plan fails unless the first replicas lead afterwards
 }
 
@@ -100,18 +101,19 @@ func ProposeLeader(ctx context.Context, c *client.Client, id client.Partition, b
 	p, exists := now[id]
 	switch {
 	case !exists:
-		return Plan{}, cli.Failf("there is no partition %s", id)
+		return Plan{}, admin.Refusef("there is no partition %s", id)
 	case p.Reassigning():
 		return Plan{}, refuseMoving(id)
 	case !slices.Contains(p.Replicas, broker):
-		return Plan{}, cli.Failf("broker %d has no replica of %s, which is on %s",
+		return Plan{}, admin.Refusef("broker %d has no replica of %s, which is on %s",
 			broker, id, cli.Join(p.Replicas, ","))
 	case e.isDrained(broker):
 		return Plan{}, refuseDrained(broker)
 	case p.Leader < 0:
-		return Plan{}, cli.Failf("%s has no leader; weir doctor partition %[1]s shows what each replica would lose", id)
+		return Plan{}, admin.Refusef(
+			"%s has no leader; weir doctor partition %[1]s shows what each replica would lose", id)
 	case !slices.Contains(p.ISR, broker):
-		return Plan{}, cli.Failf("the replica of %s on broker %d is not in sync, so it cannot lead", id, broker)
+		return Plan{}, admin.Refusef("the replica of %s on broker %d is not in sync, so it cannot lead", id, broker)
 	case p.Leader == broker && p.Replicas[0] == broker:
 		return Plan{}, nil
 	}
@@ -129,6 +131,9 @@ func newPlan(c *balance.Cluster, drained []int32, r Request) (Plan, error) {
 		return Plan{}, err
 	}
 	p := Plan{Rate: r.Rate}
+	if r.Partitions == nil && r.Dir == "" {
+		p.TopicSize = len(chosen)
+	}
 	if r.Dir != "" {
 		p.DirMoves, err = placeOnDisk(c, chosen, r)
 	} else {
@@ -140,13 +145,22 @@ func newPlan(c *balance.Cluster, drained []int32, r Request) (Plan, error) {
 	if p.Empty() {
 		return explainEmptyPlan(chosen, r)
 	}
-	shrinks := slices.ContainsFunc(p.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
-	if shrinks && admin.InternalContent(r.Topic) != "" {
-		return Plan{}, cli.Failf("%s holds the state of the brokers, so its replication factor cannot fall "+
-			"except with weir reassign-partitions: %s", r.Topic, admin.ShrinkGuide)
+	if err := CheckShrinking(p.Moves); err != nil {
+		return Plan{}, err
 	}
 	p.noteLateLeaders(chosen, drained)
 	return p, nil
+}
+
+// CheckShrinking refuses moves that take replicas from an internal topic.
+func CheckShrinking(moves []balance.Move) error {
+	for _, m := range moves {
+		if len(m.To) < len(m.From) && admin.InternalContent(m.Topic) != "" {
+			return admin.Refusef("%s holds the state of the brokers, so its replication factor cannot fall "+
+				"except with weir reassign-partitions: %s", m.Topic, admin.ShrinkGuide)
+		}
+	}
+	return nil
 }
 
 // explainEmptyPlan says why nothing moves. That is an error only if the request cannot be the repetition of one that
@@ -167,7 +181,7 @@ func explainEmptyPlan(chosen []balance.Partition, r Request) (Plan, error) {
 	case r.Dir != "":
 		p.notef("The replicas are in %s already.", r.Dir)
 	case len(r.From) > 0 && len(r.To) > 0 && len(unused) == len(r.To):
-		return Plan{}, cli.Failf("%s has no replica on %s; it is on %s",
+		return Plan{}, admin.Refusef("%s has no replica on %s; it is on %s",
 			name, nameBrokers(r.From), nameBrokers(holders))
 	case len(r.From) > 0:
 		p.notef("%s has no replica on %s; it is on %s.", name, nameBrokers(r.From), nameBrokers(holders))
@@ -212,10 +226,10 @@ func choosePartitions(c *balance.Cluster, r Request) (chosen []balance.Partition
 		}
 	}
 	if missing := balance.Without(r.Partitions, ids...); len(missing) > 0 {
-		return nil, cli.Failf("there is no partition %s-%d", r.Topic, missing[0])
+		return nil, admin.Refusef("there is no partition %s-%d", r.Topic, missing[0])
 	}
 	if len(chosen) == 0 {
-		return nil, cli.Failf("there is no topic %q", r.Topic)
+		return nil, admin.Refusef("there is no topic %q", r.Topic)
 	}
 	return chosen, nil
 }
@@ -223,28 +237,28 @@ func choosePartitions(c *balance.Cluster, r Request) (chosen []balance.Partition
 func checkRequest(c *balance.Cluster, r Request) error {
 	switch {
 	case r.Rate < 0 || r.Replicas < 0:
-		return cli.Failf("the throttle and the replication factor cannot be negative")
+		return admin.Refusef("the throttle and the replication factor cannot be negative")
 	case r.Dir != "" && (len(r.From) == 0 || len(r.To) > 0 || r.Replicas > 0):
-		return cli.Failf("a move between disks names its broker, and no other brokers or replication factor")
+		return admin.Refusef("a move between disks names its broker, and no other brokers or replication factor")
 	case len(r.From)+len(r.To)+r.Replicas == 0:
-		return cli.Failf("the request names no brokers")
+		return admin.Refusef("the request names no brokers")
 	}
 	named, loads := slices.Concat(r.From, r.To), c.Loads(nil)
 	for i, id := range named {
 		if slices.Contains(named[:i], id) {
-			return cli.Failf("broker %d is named twice", id)
+			return admin.Refusef("broker %d is named twice", id)
 		}
 		if c.Broker(id) == nil && (loads[id].Replicas == 0 || i >= len(r.From)) {
-			return cli.Failf("there is no broker %d", id)
+			return admin.Refusef("there is no broker %d", id)
 		}
 	}
 	return nil
 }
 
 func refuseMoving(id balance.ID) error {
-	return cli.Failf("%s is moving already; wait for that with weir move wait, or run weir move cancel %[1]s", id)
+	return admin.Refusef("%s is moving already; wait for that with weir move wait, or run weir move cancel %[1]s", id)
 }
 
 func refuseDrained(broker int32) error {
-	return cli.Failf("broker %d is drained; weir drain %[1]d --undo returns it", broker)
+	return admin.Refusef("broker %d is drained; weir drain %[1]d --undo returns it", broker)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/base/escape"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 )
@@ -17,8 +16,6 @@ const (
 	stallTimeout = 30 * time.Second
 	// burstWindow is how long brokers average a rate by default. Within the first one, copies can be much faster.
 	burstWindow = 11 * time.Second
-	// lineInterval is how often progress is printed where there is no terminal.
-	lineInterval = 10 * time.Second
 )
 
 // Watch finds the moves that stall without a cause that one reading shows. Its zero value is ready.
@@ -125,17 +122,4 @@ func (m *Meter) Measure(now time.Time, moves []Running) Progress {
 	}
 	p.Text = "moves: " + p.Text
 	return p
-}
-
-// NewPrinter returns a function that shows progress on a terminal continuously, and elsewhere in a line now and then.
-// Clear the status line at the end.
-func NewPrinter(e *cli.Env) func(Progress) {
-	var printed time.Time
-	return func(p Progress) {
-		e.Status(escape.Text(p.Text))
-		if !e.Live && time.Since(printed) >= lineInterval {
-			printed = time.Now()
-			e.Errorf("%s", p.Text)
-		}
-	}
 }

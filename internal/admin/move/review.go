@@ -18,15 +18,39 @@ import (
 	"weir/internal/metadata/moving"
 )
 
+// LargeCopy is the bytes that take a minute at the default throttle. They should not be copied without one.
+const LargeCopy = 60 * balance.DefaultRate
+
 // Review is balance.Review in words. The commands and the console show it with every plan.
 type Review struct {
-	Warnings []string // a terminal is asked about these
+	Warnings []string // these need consent
 	Notes    []string
-	// NeedsConsent is true if weir move has never let a script pass one of the warnings without --yes.
-	NeedsConsent bool
-	Applies      int64 // the highest rate at which a copy will really run; 0: no throttle
+	Applies  int64 // the highest rate at which a copy will really run; 0: no throttle
 
-	dirs map[balance.Replica]string // the disks to request
+	dirs  map[balance.Replica]string // the disks to request
+	harms map[string][]harm          // by warning
+}
+
+// harm is one thing that a warning is about. A later plan words its warnings differently, although it may only have
+// fewer of the same harms.
+type harm struct {
+	cause     string
+	partition balance.ID
+}
+
+func (r Review) listHarms(warning string) []harm {
+	if harms := r.harms[warning]; harms != nil {
+		return harms
+	}
+	return []harm{{cause: warning}}
+}
+
+// warnOf adds a warning about one cause of harm to some partitions.
+func (r *Review) warnOf(cause string, partitions []balance.ID, warning string) {
+	r.Warnings = append(r.Warnings, warning)
+	for _, id := range partitions {
+		r.harms[warning] = append(r.harms[warning], harm{cause, id})
+	}
 }
 
 func (r *Review) notef(format string, args ...any) {
@@ -120,16 +144,15 @@ func (p Plan) intent() balance.Intent {
 // Judge is the pure part of a review. The ledger tells whose the rates are.
 func Judge(c *balance.Cluster, in balance.Intent, l moving.Ledger) Review {
 	found := c.Review(in)
-	r := Review{Applies: cmp.Or(found.Fastest, in.Rate), dirs: found.Dirs}
+	r := Review{Applies: cmp.Or(found.Fastest, in.Rate), dirs: found.Dirs, harms: map[string][]harm{}}
 	for _, s := range found.Shortages {
-		r.warnf("broker %d lacks disk space: %s must be copied for %s, and %s has %s free, "+
+		cause := fmt.Sprintf("broker %d lacks disk space", s.Broker)
+		r.warnOf(cause, s.Partitions, fmt.Sprintf("%s: %s must be copied for %s, and %s has %s free, "+
 			"of which moves may use 90%%; a full disk refuses writes",
-			s.Broker, cli.Size(s.Need), cli.Some(s.Partitions), s.Dir, cli.Size(s.Free))
-		r.NeedsConsent = true
+			cause, cli.Size(s.Need), cli.Some(s.Partitions), s.Dir, cli.Size(s.Free)))
 	}
 	for _, flaw := range slices.Sorted(maps.Keys(found.Flaws)) {
-		r.warnf("%s: %s", flaw, cli.Some(found.Flaws[flaw]))
-		r.NeedsConsent = r.NeedsConsent || flaw != balance.LostRack
+		r.warnOf(string(flaw), found.Flaws[flaw], fmt.Sprintf("%s: %s", flaw, cli.Some(found.Flaws[flaw])))
 	}
 	r.explainWrites(c, in.Moves)
 	r.explainDirs()

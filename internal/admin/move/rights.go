@@ -88,3 +88,13 @@ func readTopicOperations(ctx context.Context, c *client.Client, rights []client.
 	}
 	return operations, nil
 }
+
+// listTopicRights returns what a new throttle needs on the topics that are being copied.
+func listTopicRights(moves []Running) (rights []client.Right) {
+	for _, m := range moves {
+		if len(m.Adding) > 0 {
+			rights = append(rights, client.OnTopic(kmsg.ACLOperationAlterConfigs, m.Topic))
+		}
+	}
+	return slices.Compact(rights)
+}

@@ -62,7 +62,7 @@ func (p Plan) split() (parts []Plan) {
 		listed := max(len(m.From), len(m.To))
 		if p.Rate > 0 && replicas+listed > balance.MaxThrottled {
 			parts = append(parts, part)
-			part.Moves, replicas = nil, 0
+			part.Moves, part.TopicSize, replicas = nil, 0, 0 // a plan that has begun goes on
 		}
 		part.Moves, replicas = append(part.Moves, m), replicas+listed
 	}
@@ -110,13 +110,17 @@ func (e *Engine) start(ctx context.Context, p Plan) error {
 	if err != nil {
 		return err
 	}
+	if p.TopicSize > 0 && len(p.Moves) > 0 && len(now) != p.TopicSize {
+		return admin.Refusef("the partitions of %s have changed since the plan was made, so none was moved",
+			p.Moves[0].Topic)
+	}
 	p.Moves = slices.DeleteFunc(slices.Clone(p.Moves), func(m balance.Move) bool {
 		return m.Running(now[m.ID]) || m.Done(now[m.ID]) && !p.mustLead
 	})
 	var reordered []balance.Move
 	for _, m := range p.Moves {
 		if !m.CanStart(now[m.ID]) || p.KeepsLeaders && !slices.Contains(m.To, now[m.ID].Leader) {
-			return cli.Failf("%s has changed since the plan was made, so it was not moved", m.ID)
+			return admin.Refusef("%s has changed since the plan was made, so it was not moved", m.ID)
 		}
 		if i := slices.IndexFunc(m.Adding(), e.isDrained); i >= 0 {
 			return refuseDrained(m.Adding()[i])
@@ -218,7 +222,7 @@ func (e *Engine) elect(ctx context.Context, moves []balance.Move) error {
 // step receives the running moves after each poll.
 func (e *Engine) follow(ctx context.Context, p Plan, step func([]Running) error) error {
 	running := len(p.Moves)
-	return poll(ctx, func() (bool, error) {
+	return await(ctx, func() (bool, error) {
 		l, err := e.list(ctx, &p)
 		if err != nil {
 			return false, err
@@ -264,7 +268,7 @@ func (e *Engine) awaitArrival(ctx context.Context, p Plan) error {
 // awaitMissing is findMissing, which it repeats for up to lagTimeout unless the expected number is missing.
 func (e *Engine) awaitMissing(ctx context.Context, p Plan, expected int) (missing []balance.ID, err error) {
 	end := time.Now().Add(lagTimeout)
-	err = poll(ctx, func() (_ bool, err error) {
+	err = await(ctx, func() (_ bool, err error) {
 		missing, err = e.findMissing(ctx, p)
 		return len(missing) == expected || time.Now().After(end), err
 	})
@@ -302,7 +306,7 @@ func Wait(ctx context.Context, c *client.Client, observe func([]Running)) error 
 		return err
 	}
 	var seen []balance.ID
-	return poll(ctx, func() (bool, error) {
+	return await(ctx, func() (bool, error) {
 		l, err := e.list(ctx, nil)
 		if err != nil {
 			return false, err

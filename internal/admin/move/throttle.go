@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/base/poll"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/moving"
@@ -212,16 +214,15 @@ func (e *Engine) throttleOldBrokers(ctx context.Context, p Plan) error {
 // awaitRecord waits until the first edit can be read back, so that what follows sees the ledger with it. It gives up
 // without an error, because another process may have released the record already.
 func (e *Engine) awaitRecord(ctx context.Context, edits []moving.Edit) error {
-	for end := time.Now().Add(lagTimeout); len(edits) > 0 && time.Now().Before(end); {
-		_, defaults, err := e.ReadLedger(ctx)
-		if _, isSet := defaults[edits[0].Key]; isSet || err != nil {
-			return err
-		}
-		if err := pause(ctx, firstPoll); err != nil {
-			return err
-		}
+	if len(edits) == 0 {
+		return nil
 	}
-	return nil
+	end := time.Now().Add(lagTimeout)
+	return poll.Until(ctx, slowestPoll, func() (bool, error) {
+		_, defaults, err := e.ReadLedger(ctx)
+		_, isSet := defaults[edits[0].Key]
+		return isSet || time.Now().After(end), err
+	})
 }
 
 func explainThrottleError(err error) error {
@@ -243,12 +244,20 @@ func ProposeRate(ctx context.Context, c *client.Client, rate int64) (RateChange,
 	if rate < 1 {
 		return RateChange{}, cli.Failf("the throttle must be at least 1 B/s")
 	}
+	err := CheckRights(ctx, c,
+		client.OnCluster(kmsg.ACLOperationDescribe), client.OnCluster(kmsg.ACLOperationAlterConfigs))
+	if err != nil {
+		return RateChange{}, err
+	}
 	e, err := Connect(ctx, c)
 	if err != nil {
 		return RateChange{}, err
 	}
 	change, _, err := e.planRate(ctx, rate)
-	return change, err
+	if err != nil {
+		return RateChange{}, err
+	}
+	return change, CheckRights(ctx, c, listTopicRights(change.Moves)...)
 }
 
 // Apply sets the throttle, also for moves that had none. It replaces no throttle that the proposal has not warned of.
@@ -295,7 +304,7 @@ func (e *Engine) planRate(ctx context.Context, rate int64) (RateChange, []moving
 	}
 	moves := listing.Moves
 	if len(moves) == 0 {
-		return RateChange{}, nil, cli.Failf("nothing is moving; a new move takes --throttle")
+		return RateChange{}, nil, admin.Refusef("nothing is moving; a new move takes --throttle")
 	}
 	l, _, err := e.ReadLedger(ctx)
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/cli"
+	"weir/internal/admin"
 	"weir/internal/metadata/balance"
 )
 
@@ -21,7 +21,7 @@ func closeDrained(c *balance.Cluster, drained []int32) {
 func checkEvenOut(loads map[int32]balance.Load, drained []int32) error {
 	for _, id := range drained {
 		if loads[id].Replicas > 0 {
-			return cli.Failf(
+			return admin.Refusef(
 				"broker %d is drained: return it with weir drain %[1]d --undo, or run weir decommission %[1]d", id)
 		}
 	}

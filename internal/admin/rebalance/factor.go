@@ -8,6 +8,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/move"
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/policy"
 )
@@ -25,21 +26,33 @@ func PlanFactor(ctx context.Context, c *client.Client, topic string, factor int)
 	}
 	resized := balance.Resize(cluster, topic, factor)
 	if len(resized.Stuck) > 0 {
-		return nil, move.Plan{}, fmt.Errorf("%s cannot change: %s%s",
+		return nil, move.Plan{}, admin.Refusef("%s cannot change: %s%s",
 			resized.Stuck[0].ID, resized.Stuck[0].Obstacle, explainDrains(cluster.Drained, nil))
 	}
 	for _, m := range resized.Moves {
 		if down := balance.Without(m.To, live...); len(down) > 0 {
-			return nil, move.Plan{}, fmt.Errorf(
+			return nil, move.Plan{}, admin.Refusef(
 				"%s has a replica on broker %d, which is down: start or decommission it first", m.ID, down[0])
 		}
+	}
+	if err := move.CheckShrinking(resized.Moves); err != nil {
+		return nil, move.Plan{}, err
 	}
 	if err := checkRules(ctx, c, topic, resized.Moves); err != nil {
 		return nil, move.Plan{}, err
 	}
 	slices.SortFunc(resized.Moves, func(a, b balance.Move) int { return a.Compare(b.ID) })
 	plan := move.Plan{Moves: resized.Moves, KeepsLeaders: true}
+	for _, p := range cluster.Partitions {
+		if p.Topic == topic {
+			plan.TopicSize++
+		}
+	}
 	plan.Review = e.Review(ctx, cluster, plan)
+	if plan.Applies == 0 && plan.Copied() >= move.LargeCopy {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s are copied at full speed, which can slow down clients; "+
+			"weir move topic %s --replicas %d sets a throttle", cli.Size(plan.Copied()), topic, factor))
+	}
 	return cluster, plan, nil
 }
 
@@ -50,7 +63,7 @@ func checkRules(ctx context.Context, c *client.Client, topic string, moves []bal
 		before := policy.Measures{policy.Replicas: int64(len(m.From))}
 		after := policy.Measures{policy.Replicas: int64(len(m.To))}
 		if err := current.Rules.CheckChange(topic, before, after); err != nil {
-			return err
+			return admin.Refusef("%v", err)
 		}
 	}
 	return nil

@@ -2,8 +2,12 @@ package rebalance
 
 import (
 	"context"
+	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin/move"
 	"weir/internal/base/meaning"
 	"weir/internal/metadata/balance"
 	fake "weir/test/harness/fakecluster"
@@ -67,4 +71,37 @@ func TestProposalReadsNothingFromASickBrokerThatIsDrained(t *testing.T) {
 		_, err := Propose(c.Ctx, c.Client, Options{Leaving: ids{1}})
 		c.Expect(err, "")
 	})
+}
+
+func TestOnlyApacheKafkaCannotCordonADeadBroker(t *testing.T) {
+	for _, isKafka := range []bool{false, true} {
+		fake.Run(t, func(c *fake.Cluster) {
+			c.Do(func(s *fake.State) { s.Fenced, s.NoDrains = ids{2}, isKafka })
+			p, err := Propose(c.Ctx, c.Client, Options{Leaving: ids{2}, IgnoreTraffic: true})
+			c.Expect(err, "")
+			isTold := strings.Contains(strings.Join(p.Review.Notes, " "), "cannot cordon broker 2")
+			if isTold != isKafka || len(p.Review.Warnings) > 0 {
+				t.Errorf("on Apache Kafka: %t; review: %+v", isKafka, p.Review)
+			}
+		})
+	}
+}
+
+func TestNewFactorWarnsOnlyOfALargeCopyAtFullSpeed(t *testing.T) {
+	for size, want := range map[int64]int{move.LargeCopy - 1: 0, move.LargeCopy: 1} {
+		fake.Run(t, func(c *fake.Cluster) {
+			c.Do(func(s *fake.State) {
+				s.After = func(res kmsg.Response) {
+					if dirs, ok := res.(*kmsg.DescribeLogDirsResponse); ok && len(dirs.Dirs[0].Topics) > 0 {
+						dirs.Dirs[0].Topics[0].Partitions[0].Size = size
+					}
+				}
+			})
+			_, plan, err := PlanFactor(c.Ctx, c.Client, "t", 3)
+			c.Expect(err, "")
+			if len(plan.Warnings) != want {
+				t.Errorf("%d bytes: %q", size, plan.Warnings)
+			}
+		})
+	}
 }

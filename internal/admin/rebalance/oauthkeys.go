@@ -4,14 +4,14 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/admin"
 	"weir/internal/base/escape"
-	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/security/sasl"
 )
 
 // checkOAuthKeys refuses moves that give a replica or a leadership to a broker that cannot verify tokens, unless no
-// live broker can. The controller would let the run wait, and an older one would cut clients off from the partitions.
+// live broker can. The controller would let the run wait.
 func checkOAuthKeys(moves []balance.Move, live []int32, statuses map[int32]sasl.OAuthStatus) error {
 	causes := map[int32]string{}
 	for id, status := range statuses {
@@ -26,7 +26,7 @@ func checkOAuthKeys(moves []balance.Move, live []int32, statuses map[int32]sasl.
 	}
 	for _, id := range slices.Sorted(maps.Keys(causes)) {
 		if slices.ContainsFunc(moves, func(m balance.Move) bool { return m.Favours(id) }) {
-			return cli.Failf("broker %d cannot verify OAuth tokens: let it reach the identity provider first (%s)",
+			return admin.Refusef("broker %d cannot verify OAuth tokens: let it reach the identity provider first (%s)",
 				id, escape.Text(causes[id]))
 		}
 	}

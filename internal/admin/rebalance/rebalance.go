@@ -4,7 +4,6 @@ package rebalance
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -26,8 +25,6 @@ type Options struct {
 
 	SampleTime    time.Duration // for which traffic is watched; 0: DefaultSampleTime
 	IgnoreTraffic bool
-
-	Observe func(move.Progress) // see move.Run
 }
 
 // Proposal is a plan that is shown first and executed later.
@@ -37,7 +34,13 @@ type Proposal struct {
 	Review     move.Review
 	Unfinished balance.Journal // the run that executing would resume
 	NoSample   error           // why traffic could not be measured
+	NoCordon   []int32         // the leaving brokers that cannot be cordoned
+
+	leaves bool
 }
+
+// Empty reports whether executing would do nothing.
+func (p Proposal) Empty() bool { return len(p.Plan.Moves) == 0 && !p.leaves && p.Unfinished.Empty() }
 
 // Propose plans a rebalance, or the decommission of o.Leaving. It changes nothing.
 func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error) {
@@ -49,9 +52,9 @@ func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error)
 	if err != nil {
 		return Proposal{}, err
 	}
-	p := Proposal{Unfinished: l.Journal}
+	p := Proposal{Unfinished: l.Journal, leaves: len(o.Leaving) > 0}
 	if len(balance.Without(l.Journal.Leaving, o.Leaving...)) > 0 {
-		return p, cli.Failf("a decommission is unfinished: run weir decommission %s with --execute or --cancel",
+		return p, admin.Refusef("a decommission is unfinished: run weir decommission %s with --execute or --cancel",
 			cli.Join(l.Journal.Leaving, " "))
 	}
 	var live []int32
@@ -64,6 +67,9 @@ func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error)
 	goal, err := p.setGoal(o.Leaving, loads, live)
 	if err != nil {
 		return p, err
+	}
+	if !e.CanCordonDown() {
+		p.NoCordon = balance.Without(o.Leaving, live...)
 	}
 	p.NoSample = weighTraffic(ctx, e, o, p.Cluster, loads)
 	if err := ctx.Err(); err != nil {
@@ -82,6 +88,10 @@ func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error)
 		return p, err
 	}
 	p.Review = e.ReviewRun(ctx, p.Cluster, p.toMoves(o))
+	for _, id := range p.NoCordon {
+		p.Review.Notes = append(p.Review.Notes, fmt.Sprintf("Apache Kafka cannot cordon broker %d while it is down. "+
+			"If it returns after the run, it gets new partitions.", id))
+	}
 	return p, nil
 }
 
@@ -109,7 +119,7 @@ func (p Proposal) setGoal(leaving []int32, loads map[int32]balance.Load, live []
 			// It is unregistered, and this run may have emptied it.
 			c.Brokers = append(c.Brokers, balance.Broker{ID: id, Role: balance.Leaving})
 		default:
-			return 0, cli.Failf("there is no broker %d", id)
+			return 0, admin.Refusef("there is no broker %d", id)
 		}
 	}
 	if len(leaving) > 0 {
@@ -117,7 +127,7 @@ func (p Proposal) setGoal(leaving []int32, loads map[int32]balance.Load, live []
 	}
 	for id := range loads {
 		if !slices.Contains(live, id) {
-			return 0, cli.Failf("broker %d is down or fenced (weir doctor shows why): "+
+			return 0, admin.Refusef("broker %d is down or fenced (weir doctor shows why): "+
 				"bring it back, or run weir decommission %[1]d", id)
 		}
 	}
@@ -144,7 +154,7 @@ func (p Proposal) checkStuck(leaving []int32) error {
 	if slices.ContainsFunc(stuck, func(s balance.Stuck) bool { return s.Obstacle == balance.TooFewBrokers }) {
 		text += "\nadd a broker first, or keep fewer copies with weir topic set-replicas: " + admin.ShrinkGuide
 	}
-	return errors.New(text)
+	return admin.Refusef("%s", text)
 }
 
 func (p Proposal) toMoves(o Options) move.Plan {
@@ -152,14 +162,14 @@ func (p Proposal) toMoves(o Options) move.Plan {
 }
 
 // Execute runs the plan. When it fails or ctx ends, it reverts the moves in progress and removes its throttles.
-func (p Proposal) Execute(ctx context.Context, e *cli.Env, c *client.Client, o Options) error {
+func (p Proposal) Execute(ctx context.Context, c *client.Client, o Options, observer move.Observer) error {
 	replan := func(ctx context.Context) (move.Plan, error) {
 		next, err := Propose(ctx, c, o)
 		return next.toMoves(o), err
 	}
 	run := move.Run{
 		Plan: p.toMoves(o), Leaving: o.Leaving, Owners: p.Unfinished.Owners, Replan: replan,
-		Env: e, ConnectFlags: o.Flags(), Observe: o.Observe,
+		ConnectFlags: o.Flags(), Observer: observer,
 	}
 	return run.Execute(ctx, c)
 }

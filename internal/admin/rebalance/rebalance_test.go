@@ -35,16 +35,22 @@ func TestCancelFailsIfACordonRemains(t *testing.T) {
 	at := " --bootstrap-server " + c.Node(1).Addr
 	// What a killed decommission leaves behind.
 	awaitOutput(t, "configs --alter --entity-type brokers --entity-name 2 --add-config cordoned.log.dirs=*"+at, 0, "")
-	for _, e := range append(balance.Journal{}.Claim("killed", []int32{2}), balance.Cordon{Broker: 2}.Record()) {
-		awaitOutput(t, "configs --alter --entity-type brokers --entity-default --add-config "+e.Key+"=true"+at, 0, "")
+	defaults := " --entity-type brokers --entity-default" + at
+	record := func(cordon balance.Cordon) {
+		for _, e := range append(balance.Journal{}.Claim("killed", []int32{2}), cordon.Record()) {
+			awaitOutput(t, "configs --alter --add-config "+e.Key+"=true"+defaults, 0, "")
+		}
+		awaitOutput(t, "configs --describe"+defaults, 0, cordon.Record().Key)
 	}
-	awaitOutput(t, "configs --describe --entity-type brokers --entity-default"+at, 0, "weir.balancing.cordon.2")
+	record(balance.Cordon{Broker: 2, Before: "/earlier"}) // only the broker itself can check a path
 	c.Node(2).Stop(t)
-	printed := awaitOutput(t, "decommission 2 --cancel"+at, 1, "broker 2 stays cordoned")
+	printed := awaitOutput(t, "decommission 2 --cancel"+at, 1, "broker 2 stays cordoned (it is down)")
+	if !strings.Contains(printed, "cordoned.log.dirs=[/earlier]") {
+		t.Error(printed)
+	}
+	record(balance.Cordon{Broker: 2})
+	awaitOutput(t, "decommission 2 --cancel"+at, 0, "cordon of broker 2 is lifted")
 	c.Node(2).Start(t)
-	awaitOutput(t, "rebalance"+at, 0, "cordoned")
-	_, command, _ := strings.Cut(printed, "\n  weir ")
-	awaitOutput(t, command, 0, "Completed")
 	testnode.Until(t, testnode.Patience, "no cordon", func() error {
 		if plan := awaitOutput(t, "rebalance"+at, 0, "nothing to move"); strings.Contains(plan, "cordoned") {
 			return fmt.Errorf("%s", plan)

@@ -110,17 +110,19 @@ func planDrain(r *web.Request) (*web.Change, error) {
 		return nil, err
 	}
 	var preview admin.DrainPreview
+	var warnings []string
 	err = useDrainer(r, id, func(d *admin.Drainer) (err error) {
 		if err := d.Check(r.Ctx); err != nil {
 			return err
 		}
 		preview, err = d.Preview(r.Ctx)
+		warnings = d.ListWarnings(preview)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &web.Change{
+	change := &web.Change{
 		Title: "Drain broker " + ui.ID(id), Action: "Drain", Back: web.BrokerURL(id),
 		Command: r.Command("drain", ui.ID(id)),
 		Preview: g.Map(preview.Describe(), func(line string) g.Node { return h.P(ui.Text(line)) }),
@@ -129,7 +131,9 @@ func planDrain(r *web.Request) (*web.Change, error) {
 			text := brokerTitle(id) + " is drained, and is handing over what it leads. " + admin.StopAdvice
 			return web.Result{Text: text}, err
 		},
-	}, nil
+	}
+	change.ShowWarnings(warnings, ui.ID(id))
+	return change, nil
 }
 
 func planReturn(r *web.Request) (*web.Change, error) {
@@ -146,20 +150,25 @@ func planReturn(r *web.Request) (*web.Change, error) {
 		return nil, err
 	}
 	if drains.Drained[id] == "" {
-		return nil, web.Invalid("%s is not drained.", brokerTitle(id))
+		command := r.Command("drain", ui.ID(id), returnFlag)
+		return planNothing(web.BrokerURL(id), command, h.P(g.Text(brokerTitle(id)+" is not drained."))), nil
 	}
 	s, err := snapshot(r)
 	if err != nil {
 		return nil, err
 	}
-	return &web.Change{
+	change := &web.Change{
 		Title: "Return broker " + ui.ID(id) + " to service", Action: "Return to service", Back: web.BrokerURL(id),
 		Command: r.Command("drain", ui.ID(id), returnFlag), Preview: previewReturn(s, id, drains),
 		Run: func(r *web.Request) (web.Result, error) {
 			err := useDrainer(r, id, func(d *admin.Drainer) error { return d.Return(r.Ctx) })
 			return web.Result{Text: brokerTitle(id) + " is no longer drained."}, err
 		},
-	}, nil
+	}
+	if _, isSlow := s.FindSlow(id); isSlow {
+		change.Confirm = ui.ID(id)
+	}
+	return change, nil
 }
 
 func previewReturn(s *watch.Snapshot, id int32, drains admin.Drains) g.Node {

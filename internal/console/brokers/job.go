@@ -3,16 +3,15 @@ package brokers
 import (
 	"context"
 	"errors"
-	"io"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/move"
 	"weir/internal/admin/rebalance"
 	"weir/internal/base/wake"
-	"weir/internal/cli"
 	"weir/internal/console/web"
 )
 
@@ -39,36 +38,40 @@ type job struct {
 	progress  move.Progress // guarded by the lock of messages
 	err       error         // set before done is closed
 	cancelled bool          // likewise
+	ended     time.Time     // likewise
 }
 
-// messages keeps the last lines that the tool has printed.
+// messages keeps the texts of a run's last events.
 type messages struct {
 	mu    sync.Mutex
 	lines []string
 }
 
-func (m *messages) Write(p []byte) (int, error) {
+func (m *messages) add(event move.Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.lines = append(m.lines, string(p))
+	m.lines = append(m.lines, event.Text)
 	m.lines = slices.Delete(m.lines, 0, max(0, len(m.lines)-maxMessages))
-	return len(p), nil
 }
 
 func (m *messages) text() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return strings.TrimSpace(strings.Join(m.lines, ""))
+	return strings.Join(m.lines, "\n")
 }
 
-func (m *messages) env() *cli.Env { return &cli.Env{Stdout: io.Discard, Stderr: m} }
+func (j *job) notify(event move.Event) {
+	if event.Kind == move.Claimed {
+		close(j.claimed)
+		return
+	}
+	j.add(event)
+}
 
 func (j *job) observe(p move.Progress) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.progress = p; !wake.IsClosed(j.claimed) {
-		close(j.claimed)
-	}
+	j.progress = p
 }
 
 func (j *job) currentProgress() move.Progress {
@@ -113,17 +116,24 @@ func (all *jobs) launch(id *web.Identity, p rebalance.Proposal, o rebalance.Opti
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	j := &job{leaving: o.Leaving, cancel: cancel, claimed: make(chan struct{}), done: make(chan struct{})}
-	o.Observe = j.observe
+	j.progress = move.Progress{Total: p.Plan.Copied(), Text: "starting"}
+	endJob := id.BeginJob(nameRun(o.Leaving))
 	err := runDetached(id, func(session context.Context, c *client.Client) {
 		defer close(j.done)
+		defer func() {
+			j.ended = time.Now()
+			endJob(j.err)
+		}()
 		defer cancel()
 		defer context.AfterFunc(session, cancel)()
 		j.err = errors.New("an internal error occurred; the console's log has the cause") // stays after a panic
-		j.err = p.Execute(ctx, j.env(), c, o)
+		// Nobody can be asked about a new plan, so new warnings end the run.
+		j.err = p.Execute(ctx, c, o, move.Observer{Notify: j.notify, Observe: j.observe})
 		j.cancelled = j.err != nil && ctx.Err() != nil
 	})
 	if err != nil {
 		cancel()
+		endJob(nil)
 		return nil, err
 	}
 	all.last = j

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin/client"
@@ -60,17 +59,15 @@ func planLeader(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	command := formatCommand(r, "leader", what.String(), "--to", ui.ID(leader))
 	if plan.Empty() {
-		return nil, web.Invalid("%s leads %s already.", brokerTitle(leader), what)
+		return planNothing(what.url(), command, h.P(ui.Textf("%s leads %s already.", brokerTitle(leader), what))), nil
 	}
 	return &web.Change{
 		Title: "Choose the leader of " + what.String(), Action: "Change the leader", Back: what.url(),
-		Command: formatCommand(r, "leader", what.String(), "--to", ui.ID(leader)),
-		Preview: g.Group{
-			h.P(ui.Textf("%s becomes the leader, and the preferred one. Clients switch to it by themselves.",
-				brokerTitle(leader))),
-			ui.Sentences(ui.Warn, plan.Warnings), ui.Sentences(ui.Info, plan.Notes),
-		},
+		Command: command,
+		Preview: h.P(ui.Textf("%s becomes the leader, and the preferred one. Clients switch to it by themselves.",
+			brokerTitle(leader))),
 		Run: func(r *web.Request) (web.Result, error) {
 			if _, err := what.topic.Reload(r.Ctx, r.Client); err != nil {
 				return web.Result{}, err

@@ -41,7 +41,7 @@ func moveForm(r *web.Request) (web.Page, error) {
 		ui.Segments("Where to", link("To other brokers", ""), link("To another disk", "disk")),
 		ui.Card("", ui.Form("post", web.MovePath,
 			ui.Hidden("name", what.topic.Name), ui.Hidden("partition", r.Value("partition")),
-			ui.Hidden("target", target), fields, renderThrottleField(r), ui.FormButtons(what.url()))),
+			ui.Hidden("target", target), fields, renderThrottleField(throttleText(r)), ui.FormButtons(what.url()))),
 	), nil
 }
 

@@ -77,14 +77,17 @@ func startMove(r *web.Request, subject string, plan move.Plan) error {
 	jobs := moveJobsOf(r)
 	j := &moveJob{subject: subject, plan: plan}
 	started := make(chan error, 1)
+	endJob := r.Identity.BeginJob("the move of " + subject)
 	err := runDetached(r.Identity, func(ctx context.Context, c *client.Client) {
 		jobs.begin(j)
 		var accept sync.Once
 		err := plan.Run(ctx, c, func([]move.Running) { accept.Do(func() { started <- nil }) })
 		accept.Do(func() { started <- err })
+		endJob(err)
 		jobs.end(j, err)
 	})
 	if err != nil {
+		endJob(nil)
 		return err
 	}
 	select {
@@ -106,8 +109,12 @@ func renderMoveOutcomes(r *web.Request) g.Node {
 	return notices
 }
 
+func renderEnd(at time.Time) g.Node {
+	return h.P(h.Class("muted small"), g.Text("At "), ui.Clock(at), g.Text(" "), ui.Zone())
+}
+
 func (j *moveJob) render() g.Node {
-	when := h.P(h.Class("muted small"), g.Text("At "), ui.Clock(j.ended), g.Text(" "), ui.Zone())
+	when := renderEnd(j.ended)
 	if j.err == nil {
 		return ui.Notice(ui.Good, "The move of "+j.subject+" has finished", when)
 	}

@@ -130,7 +130,7 @@ func planMove(r *web.Request) (*web.Change, error) {
 		return nil, err
 	}
 	if plan.Empty() {
-		return nil, web.Invalid("The replicas of %s are there already.", what)
+		return planNothing(what.url(), formatMoveCommand(r, what, req), ui.Sentences(ui.Info, plan.Notes)), nil
 	}
 	change := &web.Change{
 		Title: "Move " + what.String(), Action: "Start moving", Back: what.url(),
@@ -143,14 +143,16 @@ func planMove(r *web.Request) (*web.Change, error) {
 			return result, web.Needs(startMove(r, what.String(), plan), singleMoveRights)
 		},
 	}
-	if len(plan.Warnings) > 0 {
-		change.Confirm = what.topic.Name
-	}
+	change.ShowWarnings(plan.Warnings, what.topic.Name)
 	return change, nil
 }
 
-func renderReview(r move.Review) g.Node {
-	return g.Group{ui.Sentences(ui.Warn, r.Warnings), ui.Sentences(ui.Info, r.Notes)}
+// planNothing previews a request that is fulfilled already, which is no mistake.
+func planNothing(back, command string, reasons g.Node) *web.Change {
+	return &web.Change{
+		Title: "Nothing to move", Action: "Leave it as it is", Back: back, Command: command, Preview: reasons,
+		Run: func(*web.Request) (web.Result, error) { return web.Result{Text: "Nothing was moved."}, nil },
+	}
 }
 
 func previewMove(plan move.Plan) g.Node {
@@ -178,7 +180,7 @@ func previewMove(plan move.Plan) g.Node {
 			ui.Stat{Label: "To copy", Value: ui.Size(plan.Copied())},
 			ui.Stat{Label: "Throttle per broker", Value: describeRate(plan.Applies)},
 		),
-		renderReview(plan.Review),
+		ui.Sentences(ui.Info, plan.Notes),
 		table.Render(rows[:min(len(rows), maxListedMoves)]), renderRest(len(rows)),
 		ui.Notice(ui.Info, "The console removes the throttle when the move ends",
 			g.Text("You can close the page. Signing out or stopping the console cancels the move. "+

@@ -47,9 +47,6 @@ func movesPage(r *web.Request) (web.Page, error) {
 		content = g.Group{ui.Card("", ui.Empty("Nothing is being moved",
 			"Every move appears here, whoever starts it. To start one, open a topic or a partition."))}
 	}
-	if j != nil && !running {
-		content = append(content, outcome(j, err == nil && journal.Empty()))
-	}
 	if listErr != nil {
 		content = append(content, ui.Card("", web.ErrorNode(listErr)))
 	} else {
@@ -61,10 +58,13 @@ func movesPage(r *web.Request) (web.Page, error) {
 	if gaps := listing.ExplainGaps(); gaps != "" {
 		content = append(content, ui.Sentences(ui.Info, []string{gaps + "."}))
 	}
-	content = append(content, renderMoveOutcomes(r))
+	if j != nil && !running {
+		content = append(content, outcome(j, err == nil && journal.Empty()))
+	}
 	if j != nil && j.text() != "" {
 		content = append(content, ui.Card("Messages", ui.Pre(j.text())))
 	}
+	content = append(content, renderMoveOutcomes(r))
 	const title = "Replica moves"
 	return web.Page{Title: title, Body: g.Group{
 		ui.PageHeader(ui.Header{Crumbs: crumbs(), Title: title}),
@@ -77,14 +77,15 @@ func cancelButton(r *web.Request) g.Node {
 }
 
 func outcome(j *job, clean bool) g.Node {
-	run, throttles := describeRun(j.leaving), g.If(clean, h.P(g.Text("Its throttles are removed.")))
+	run := describeRun(j.leaving)
+	details := g.Group{g.If(clean, h.P(g.Text("Its throttles are removed."))), renderEnd(j.ended)}
 	switch {
 	case j.err == nil:
-		return ui.Notice(ui.Good, run+" has finished", throttles)
+		return ui.Notice(ui.Good, run+" has finished", details)
 	case j.cancelled:
-		return ui.Notice(ui.Info, run+" was cancelled", throttles)
+		return ui.Notice(ui.Info, run+" was cancelled", details)
 	}
-	return ui.Notice(ui.Bad, run+" has stopped", h.P(ui.Text(j.err.Error())), throttles)
+	return ui.Notice(ui.Bad, run+" has stopped", ui.Pre(j.err.Error()), details)
 }
 
 // unfinished describes a run that this identity does not drive. The journal does not say whether its process is alive.
@@ -112,7 +113,11 @@ func planCancel(r *web.Request) (*web.Change, error) {
 	if journal.Empty() && own == nil {
 		return nil, web.NotFound("No rebalance or decommission is unfinished.")
 	}
-	return &web.Change{
+	warnings, err := move.ReviewCancelRun(r.Ctx, r.Client)
+	if err != nil {
+		return nil, web.Needs(err, moveRights)
+	}
+	change := &web.Change{
 		Title: "Cancel the replica moves", Action: "Cancel the run", Back: movesPath, Command: r.Command("rebalance", "--cancel"),
 		Preview: ui.Notice(ui.Info, describeRun(journal.Leaving)+" is cancelled",
 			g.Text("Moves in progress are reverted and finished ones stay. The run's throttles and cordons are removed.")),
@@ -122,7 +127,9 @@ func planCancel(r *web.Request) (*web.Change, error) {
 			}
 			return cancelOther(r, journal)
 		},
-	}, nil
+	}
+	change.ShowWarnings(warnings, "cancel")
+	return change, nil
 }
 
 func cancelOwn(r *web.Request, j *job) (web.Result, error) {
@@ -154,7 +161,7 @@ func cancelOther(r *web.Request, previewed balance.Journal) (web.Result, error) 
 	}
 	var log messages
 	if err == nil {
-		err = move.CancelRun(r.Ctx, log.env(), c, r.Identity.CommandOptions().Flags())
+		err = move.CancelRun(r.Ctx, c, r.Identity.CommandOptions().Flags(), move.Observer{Notify: log.add})
 	}
 	return web.Result{Text: "The run was cancelled.", Details: ui.Pre(log.text())}, web.Needs(err, moveRights)
 }

@@ -33,7 +33,7 @@ func movesForm(r *web.Request, title, about, action string, field g.Node) web.Pa
 	return web.Page{Title: title, Body: g.Group{
 		ui.PageHeader(ui.Header{Crumbs: crumbs(), Title: title, Subtitle: g.Text(about)}),
 		ui.Card("", ui.Form("post", action, field,
-			renderThrottleField(r),
+			renderThrottleField(throttleText(r)),
 			ui.Input(ui.Field{
 				Label: "Sample", Name: "sample", Type: "number",
 				Value: cmp.Or(r.Value("sample"), ui.ID(defaultSampleSeconds)),
@@ -122,17 +122,19 @@ func planMoves(r *web.Request, leaving []int32, tool string, args ...string) (*w
 	if err != nil {
 		return nil, web.Needs(err, moveRights)
 	}
-	if len(p.Plan.Moves)+len(leaving) == 0 && p.Unfinished.Empty() {
-		reasons := append([]string{"There is nothing to move at a tolerance of " + toleranceText(r) + "."},
-			listTrafficNotes(p)...)
-		return nil, web.Invalid("%s", strings.Join(reasons, "\n"))
-	}
 	if o.SampleTime != rebalance.DefaultSampleTime {
 		args = append(args, "--sample", o.SampleTime.String())
 	}
+	args = append(args, "--throttle", throttleText(r))
+	if p.Empty() {
+		reasons := append([]string{"There is nothing to move at a tolerance of " + toleranceText(r) + "."},
+			listTrafficNotes(p)...)
+		shown := g.Group{ui.Sentences(ui.Info, reasons), loadsTable(p)}
+		return planNothing(listPath, r.Command(tool, args...), shown), nil
+	}
 	change := &web.Change{
-		Title: "Rebalance the cluster", Action: "Start moving", Confirm: cli.Join(leaving, ","), Back: listPath, Preview: preview(p, o),
-		Command: r.Command(tool, append(args, "--throttle", throttleText(r), "--execute")...),
+		Title: "Rebalance the cluster", Action: "Start moving", Back: listPath, Preview: preview(p, o),
+		Command: r.Command(tool, append(args, "--execute")...),
 		Run: func(r *web.Request) (web.Result, error) {
 			err := jobsOf(r).start(r, p, o)
 			return web.Result{Text: describeRun(leaving) + " has started.", Next: movesPath, NextLabel: "Show progress"}, web.Needs(err, moveRights)
@@ -141,15 +143,18 @@ func planMoves(r *web.Request, leaving []int32, tool string, args ...string) (*w
 	if len(leaving) > 0 {
 		change.Title = "Decommission " + cli.NameBrokers(leaving)
 	}
+	change.ShowWarnings(p.Review.Warnings, cmp.Or(cli.Join(leaving, ","), "rebalance"))
 	return change, nil
 }
 
-func describeRun(leaving []int32) string {
+func nameRun(leaving []int32) string {
 	if len(leaving) == 0 {
-		return "A rebalance"
+		return "a rebalance"
 	}
-	return "The decommission of " + cli.NameBrokers(leaving)
+	return "the decommission of " + cli.NameBrokers(leaving)
 }
+
+func describeRun(leaving []int32) string { return ui.Capitalize(nameRun(leaving)) }
 
 func preview(p rebalance.Proposal, o rebalance.Options) g.Node {
 	return g.Group{
@@ -158,11 +163,12 @@ func preview(p rebalance.Proposal, o rebalance.Options) g.Node {
 			ui.Stat{Label: "To copy", Value: ui.Size(p.Plan.Copied())},
 			ui.Stat{Label: "Throttle per broker", Value: describeRate(p.Review.Applies)},
 		),
-		g.If(!p.Unfinished.Empty(), ui.Notice(ui.Warn, "This takes over an unfinished run",
+		g.If(!p.Unfinished.Empty(), ui.Notice(ui.Info, "This takes over an unfinished run",
 			ui.Textf("Its %s will be finished first, and the rest is then planned again.", ui.Count(len(p.Unfinished.Moves), "move")))),
-		g.If(len(o.Leaving) > 0, ui.Notice(ui.Warn, "Nothing is stopped or unregistered",
-			ui.Textf("The run empties %s and sets a cordon, which keeps new partitions away until you lift it.", cli.NameBrokers(o.Leaving)))),
-		renderReview(p.Review), ui.Sentences(ui.Warn, listTrafficNotes(p)),
+		g.If(len(o.Leaving) > 0, ui.Notice(ui.Info, "Nothing is stopped or unregistered",
+			ui.Textf("The run empties %s.", cli.NameBrokers(o.Leaving)),
+			g.If(len(p.NoCordon) == 0, g.Text(" A cordon keeps new partitions away until you lift it.")))),
+		ui.Sentences(ui.Info, slices.Concat(p.Review.Notes, listTrafficNotes(p))),
 		loadsTable(p), explainTraffic(p),
 		g.If(len(p.Plan.Moves) > 0, ui.Details(g.Text("Moves"), movesTable(p.Plan.Moves))),
 		ui.Notice(ui.Info, "The console drives this run, and removes the throttles at its end",

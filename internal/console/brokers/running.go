@@ -158,17 +158,27 @@ func planCancelMoves(r *web.Request) (*web.Change, error) {
 	}
 	change.Preview = g.Group{
 		h.P(g.Text("The replicas stay where they were, and the unfinished copies are deleted.")),
-		g.If(slices.ContainsFunc(moves, move.Running.InRun), ui.Notice(ui.Warn,
-			"This also cancels the rest of the rebalance or decommission")),
-		ui.Sentences(ui.Warn, warnings),
 		renderPreviewed(moves),
+	}
+	change.ShowWarnings(warnings, "cancel")
+	var own *job
+	if slices.ContainsFunc(moves, move.Running.InRun) {
+		own = jobsOf(r).running()
 	}
 	change.Run = func(r *web.Request) (web.Result, error) {
 		result := web.Result{Text: "The move was cancelled."}
 		if len(moves) > 1 {
 			result.Text = "The moves were cancelled."
 		}
-		return result, useMover(r, func(c *client.Client) error { return cancelMoves(r, c, moves) })
+		rest := moves
+		if own != nil { // it would take a cancellation from outside for another process
+			ended, err := cancelOwn(r, own)
+			rest = slices.DeleteFunc(slices.Clone(moves), move.Running.InRun)
+			if err != nil || len(rest) == 0 {
+				return ended, err
+			}
+		}
+		return result, useMover(r, func(c *client.Client) error { return cancelMoves(r, c, rest) })
 	}
 	return change, nil
 }

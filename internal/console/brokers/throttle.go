@@ -17,9 +17,22 @@ import (
 	"weir/internal/metadata/balance"
 )
 
+func formatRate(rate int64) string { return strings.ReplaceAll(ui.Size(rate), " ", "") + "/s" }
+
 func throttleText(r *web.Request) string {
-	defaultText := strings.ReplaceAll(ui.Size(balance.DefaultRate), " ", "") + "/s"
-	return cmp.Or(strings.TrimSpace(r.Value("throttle")), defaultText)
+	return cmp.Or(strings.TrimSpace(r.Value("throttle")), formatRate(balance.DefaultRate))
+}
+
+// findCurrentRate returns the highest throttle of the running moves, or "" if none is known to have one.
+func findCurrentRate(moves []move.Running) string {
+	var highest int64
+	for _, m := range moves {
+		highest = max(highest, m.Rate)
+	}
+	if highest == 0 {
+		return ""
+	}
+	return formatRate(highest)
 }
 
 func parseRate(r *web.Request) (int64, error) {
@@ -32,25 +45,33 @@ func parseRate(r *web.Request) (int64, error) {
 	return int64(rate), nil
 }
 
-func renderThrottleField(r *web.Request) g.Node {
+func renderThrottleField(value string) g.Node {
 	return ui.Input(ui.Field{
-		Label: "Throttle", Name: "throttle", Value: throttleText(r),
+		Label: "Throttle", Name: "throttle", Value: value,
 		Hint: "What each broker may send, and receive, for moving partitions.",
 	})
 }
 
 func throttleForm(r *web.Request) (web.Page, error) {
 	const title = "Change the throttle"
+	listing, err := loadRunning(r)
+	if err != nil {
+		return web.Page{Title: title}, err
+	}
+	field := renderThrottleField(cmp.Or(r.Value("throttle"), findCurrentRate(listing.Moves)))
 	return web.Page{Title: title, Body: g.Group{
 		ui.PageHeader(ui.Header{
 			Crumbs: append(crumbs(), ui.Link{Label: "Replica moves", URL: movesPath}), Title: title,
 			Subtitle: g.Text("A broker has one rate, so it applies to all moves in progress."),
 		}),
-		ui.Card("", ui.Form("post", throttlePath, renderThrottleField(r), ui.FormButtons(movesPath))),
+		ui.Card("", ui.Form("post", throttlePath, field, ui.FormButtons(movesPath))),
 	}}, nil
 }
 
 func planThrottle(r *web.Request) (*web.Change, error) {
+	if strings.TrimSpace(r.Value("throttle")) == "" {
+		return nil, web.Invalid("Enter a rate, such as 50MB/s.")
+	}
 	rate, err := parseRate(r)
 	if err != nil {
 		return nil, err
@@ -63,12 +84,12 @@ func planThrottle(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &web.Change{
+	change := &web.Change{
 		Title: "Change the throttle", Action: "Change the throttle", Back: movesPath,
 		Command: r.Command("move", "throttle", throttleText(r)),
 		Preview: g.Group{
 			h.P(ui.Textf("Each broker may send, and receive, %s for the moves in progress.", describeRate(rate))),
-			ui.Sentences(ui.Warn, planned.Warnings), renderPreviewed(planned.Moves),
+			renderPreviewed(planned.Moves),
 			h.P(ui.Muted("The console removes this throttle when the moves end. " +
 				"On Apache Kafka, run weir move wait if you sign out or stop the console earlier.")),
 		},
@@ -78,7 +99,9 @@ func planThrottle(r *web.Request) (*web.Change, error) {
 			err = errors.Join(err, tidyAfterMoves(r))
 			return web.Result{Text: "The throttle is now " + describeRate(rate) + "."}, err
 		},
-	}, nil
+	}
+	change.ShowWarnings(planned.Warnings, "throttle")
+	return change, nil
 }
 
 // tidyAfterMoves removes a changed throttle once the moves have ended, also if another tool has started them.

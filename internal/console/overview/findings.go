@@ -32,6 +32,12 @@ type symptoms struct {
 	brokers       [admin.Silent + 1]int
 	quorumLost    bool
 	drained, slow int
+	leadersSkewed bool
+}
+
+func (c *cluster) findSymptoms() symptoms {
+	_, isSkewed := c.FindLeaderSkew()
+	return symptoms{c.health, c.brokers, quorumLost(c.Snapshot), c.drained, c.slow, isSkewed}
 }
 
 // report is the result of an examination.
@@ -59,7 +65,7 @@ type examiner struct {
 func (e *examiner) report(r *web.Request, c *cluster) report {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	now := symptoms{c.health, c.brokers, quorumLost(c.Snapshot), c.drained, c.slow}
+	now := c.findSymptoms()
 	if now != e.current {
 		if e.current != (symptoms{}) {
 			e.changed = time.Now()

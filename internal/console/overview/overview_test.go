@@ -179,3 +179,23 @@ func TestMapOfALargeClusterIsSmallAndBeginsWithTheWorst(t *testing.T) {
 		t.Errorf("rows at %d, %d and %d of %d bytes", offline, lagging, healthy, len(html))
 	}
 }
+
+func TestEvenLeadersOutdateTheFindings(t *testing.T) {
+	findSymptoms := func(areEven bool) symptoms {
+		s := &watch.Snapshot{}
+		s.Brokers = []admin.Broker{{ID: 1, State: admin.Up}, {ID: 2, State: admin.Up}}
+		for i := range int32(8) {
+			replicas := []int32{1 + i%2, 2 - i%2}
+			p := admin.Partition{Topic: "t", ID: i, Leader: 1, Replicas: replicas, InSync: replicas}
+			if areEven {
+				p.Leader = replicas[0]
+			}
+			s.Partitions = append(s.Partitions, p)
+		}
+		s.Topics = []admin.Topic{{Name: "t", Partitions: s.Partitions}}
+		return newCluster(s).findSymptoms()
+	}
+	if findSymptoms(false) == findSymptoms(true) {
+		t.Error("an election leaves the symptoms as they were")
+	}
+}

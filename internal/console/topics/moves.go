@@ -45,10 +45,10 @@ func loadMoves(r *web.Request, topics ...*Topic) ([]admin.Reassignment, error) {
 func (m *recentMoves) refresh(ctx context.Context, c *client.Client) (struct{}, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshWait)
 	defer cancel()
-	listed, err := c.Reassignments(ctx)
+	listed, err := admin.ReadReassignments(ctx, c, client.Routed)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.Record(time.Now(), admin.NewReassignments(listed))
+	m.Record(time.Now(), listed)
 	return struct{}{}, err
 }
 

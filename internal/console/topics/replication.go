@@ -2,12 +2,10 @@ package topics
 
 import (
 	"math"
-	"slices"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/admin"
 	"weir/internal/admin/rebalance"
 	"weir/internal/cli"
 	"weir/internal/console/ui"
@@ -52,8 +50,7 @@ func planReplication(r *web.Request) (*web.Change, error) {
 	}
 	change := &web.Change{
 		Title: "Change the replication factor of " + t.Name, Action: "Start the reassignment", Back: t.URL(),
-		Command: "echo " + web.Quote(admin.MovesFile(plan.Moves)) + " | " +
-			r.Command("reassign-partitions", "--execute", "--additional", "--reassignment-json-file", "/dev/stdin"),
+		Command: r.Command("topic", "set-replicas", "--", t.Name, ui.ID(factor)),
 		Run: func(r *web.Request) (web.Result, error) {
 			if _, err := t.Reload(r.Ctx, r.Client); err != nil {
 				return web.Result{}, err
@@ -62,19 +59,16 @@ func planReplication(r *web.Request) (*web.Change, error) {
 			return result, web.Needs(plan.Start(r.Ctx, r.Client), "ALTER on the cluster")
 		},
 	}
-	shrinks := slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
-	if shrinks {
-		change.Confirm = t.Name
-	}
 	change.Preview = g.Group{
 		ui.Facts(ui.Fact{Label: "Replication factor", Value: ui.Textf("%s → %d", t.loadFactors(r), factor)},
 			ui.Fact{Label: "Partitions that change", Value: ui.Text(ui.Number(len(plan.Moves)))},
 			ui.Fact{Label: "To copy", Value: ui.Text(ui.Size(plan.Copied()))}),
-		ui.Sentences(ui.Warn, plan.Warnings), ui.Sentences(ui.Info, plan.Notes),
+		ui.Sentences(ui.Info, plan.Notes),
 		g.If(plan.Copied() > 0 && plan.Applies == 0, ui.Notice(ui.Info, "Copying is not throttled",
-			h.P(g.Text("To limit its rate, run the command below with --throttle instead, and later with --verify.")))),
+			h.P(g.Text("To limit its rate, run weir move topic with --replicas instead.")))),
 		renderMoves(cluster, plan.Moves),
 	}
+	change.ShowWarnings(plan.Warnings, t.Name)
 	return change, nil
 }
 

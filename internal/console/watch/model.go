@@ -3,9 +3,7 @@ package watch
 import (
 	"cmp"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -89,8 +87,12 @@ func (m *model) resume(now time.Time) {
 
 // applyMetadata takes one broker's description of the cluster.
 func (m *model) applyMetadata(now time.Time, cluster *kmsg.DescribeClusterResponse, metadata *kmsg.MetadataResponse) {
-	partitions, topics := listPartitions(metadata)
-	m.applyBrokers(now, cluster, partitions)
+	var described admin.Cluster
+	described.SetBrokers(cluster)
+	described.SetTopics(metadata) // a topic that is being created or deleted is left out
+	topics := slices.DeleteFunc(described.Topics, func(t admin.Topic) bool { return len(t.Partitions) == 0 })
+	partitions := listPartitions(topics)
+	m.applyBrokers(now, described.Brokers)
 	index := make(map[client.Partition]int, len(partitions))
 	for i := range partitions {
 		p := &partitions[i]
@@ -116,13 +118,7 @@ func (m *model) partition(name client.Partition) *partitionModel {
 	return nil
 }
 
-func listPartitions(metadata *kmsg.MetadataResponse) (partitions []partitionModel, topics []admin.Topic) {
-	for _, t := range metadata.Topics {
-		if t.Topic != nil && len(t.Partitions) > 0 {
-			topics = append(topics, admin.NewTopic(*t.Topic, t))
-		}
-	}
-	slices.SortFunc(topics, func(a, b admin.Topic) int { return cmp.Compare(a.Name, b.Name) })
+func listPartitions(topics []admin.Topic) (partitions []partitionModel) {
 	for _, internal := range []bool{false, true} {
 		for _, t := range topics {
 			for _, p := range t.Partitions {
@@ -132,32 +128,21 @@ func listPartitions(metadata *kmsg.MetadataResponse) (partitions []partitionMode
 			}
 		}
 	}
-	return partitions, topics
+	return partitions
 }
 
-func (m *model) applyBrokers(now time.Time, cluster *kmsg.DescribeClusterResponse, partitions []partitionModel) {
+func (m *model) applyBrokers(now time.Time, all []admin.Broker) {
 	brokers := map[int32]*brokerModel{}
-	keep := func(id int32) *brokerModel {
-		brokers[id] = cmp.Or(m.brokers[id], &brokerModel{Broker: admin.Broker{ID: id, State: admin.Up, Bytes: -1}, growth: -1})
-		return brokers[id]
-	}
-	for _, described := range cluster.Brokers {
-		b := keep(described.NodeID)
-		if b.fenced && !described.IsFenced {
+	for _, described := range all {
+		fresh := &brokerModel{Broker: admin.Broker{ID: described.ID, State: admin.Up, Bytes: -1}, growth: -1}
+		b := cmp.Or(m.brokers[described.ID], fresh)
+		if b.fenced && described.Alive() {
 			b.failed, b.probed = false, time.Time{} // those were about its previous run
 			b.reports, b.reportsErr = nil, nil
 		}
-		b.Address, b.fenced = net.JoinHostPort(described.Host, strconv.Itoa(int(described.Port))), described.IsFenced
-		if described.Rack != nil {
-			b.Rack = *described.Rack
-		}
-	}
-	for i := range partitions {
-		for _, id := range partitions[i].Replicas {
-			if brokers[id] == nil {
-				keep(id).fenced = true
-			}
-		}
+		b.Address, b.Rack = cmp.Or(described.Address, b.Address), cmp.Or(described.Rack, b.Rack)
+		b.fenced = !described.Alive()
+		brokers[b.ID] = b
 	}
 	m.brokers = brokers
 	m.updateStates(now)

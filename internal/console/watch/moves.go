@@ -127,25 +127,21 @@ func (r *run) listMoves(ctx context.Context) ([]admin.Reassignment, error) {
 	if !needed {
 		return nil, nil
 	}
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
-	resp, err := r.askSource(ctx, *req)
+	resp, err := r.askSource(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return admin.NewReassignments(resp.Topics), client.Refused(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// askSource sends a request to the broker whose metadata is used, and then to others. Each gets its own copy, because
-// the library sets the version in it.
-func (r *run) askSource(
-	ctx context.Context, req kmsg.ListPartitionReassignmentsRequest,
-) (*kmsg.ListPartitionReassignmentsResponse, error) {
+// askSource asks the broker whose metadata is used, and then others.
+func (r *run) askSource(ctx context.Context) (*kmsg.ListPartitionReassignmentsResponse, error) {
 	var source string
 	r.update(func(*model, time.Time) { source = r.source })
 	resp, _, err := askWithin(ctx, &r.moves, r.candidates(source, false), time.Second,
 		func(ctx context.Context, address string) (*kmsg.ListPartitionReassignmentsResponse, error) {
-			return send[*kmsg.ListPartitionReassignmentsResponse](ctx, &r.moves, address, new(req))
+			req := admin.ReassignmentsRequest(int32(requestTimeout.Milliseconds()))
+			return send[*kmsg.ListPartitionReassignmentsResponse](ctx, &r.moves, address, req)
 		})
 	return resp, err
 }

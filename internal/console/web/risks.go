@@ -27,3 +27,11 @@ func (c *Change) ShowRisks(risks []admin.Risk, name string) {
 		c.Confirm = name
 	}
 }
+
+// ShowWarnings is ShowRisks for the warnings of a review.
+func (c *Change) ShowWarnings(warnings []string, name string) {
+	c.Preview = g.Group{ui.Sentences(ui.Warn, warnings), c.Preview}
+	if len(warnings) > 0 {
+		c.Confirm = name
+	}
+}

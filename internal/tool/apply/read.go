@@ -147,11 +147,11 @@ func keepSaferDefaults(inherited, others map[string]string) {
 func (r *reader) readSizes(ctx context.Context, topics []admin.Topic, needsReplicas bool) error {
 	var moves []admin.Reassignment
 	if needsReplicas {
-		listed, err := r.client.Reassignments(ctx)
+		listed, err := admin.ReadReassignments(ctx, r.client, client.Routed)
 		if err != nil && !client.IsUnauthorized(err) {
 			return cli.Wrap("listing the reassignments: ", err)
 		}
-		moves = admin.NewReassignments(listed)
+		moves = listed
 	}
 	r.state.Topics = map[string]manifest.TopicState{}
 	for _, t := range topics {

@@ -134,10 +134,7 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 	if err := showPreview(s, d.Brokers, preview); err != nil {
 		return err
 	}
-	if preview.IsRisky() && d.Drained[id] != drain.Manual {
-		s.Warnf("while broker %d is drained, the cluster may withstand one failure fewer.", id)
-	}
-	if err := s.ConfirmIfWarned(ctx, "drain broker %d", id); err != nil {
+	if err := s.ConfirmReview(ctx, d.ListWarnings(preview), fmt.Sprintf("drain broker %d", id)); err != nil {
 		return err
 	}
 	s.AnnounceCluster()

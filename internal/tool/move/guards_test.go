@@ -108,3 +108,16 @@ func TestCancelTakesBackOnlyTheSelection(t *testing.T) {
 		})
 	}
 }
+
+func TestEveryWarningOfAMoveNeedsConsent(t *testing.T) {
+	printed := runSession(t, func(c *fake.Cluster, s *short.Session) {
+		c.Do(func(s *fake.State) {
+			s.Configs[""][balance.LeaderSide.RateKey()], s.Configs[""][balance.FollowerSide.RateKey()] = "9", "9"
+		})
+		c.Expect(Start(c.Ctx, s, move.Request{Topic: "t", To: ids{1, 4}, Rate: 1}, false), unconfirmed)
+		c.ExpectReplicas(1, 2)
+	})
+	if !strings.Contains(printed, "Warning: The copies will be faster") {
+		t.Error(printed)
+	}
+}

@@ -137,17 +137,8 @@ func Wait(ctx context.Context, s *short.Session) error {
 
 // Throttle changes the throttle of all running moves.
 func Throttle(ctx context.Context, s *short.Session, rate int64) error {
-	needed := []client.Right{
-		client.OnCluster(kmsg.ACLOperationDescribe), client.OnCluster(kmsg.ACLOperationAlterConfigs),
-	}
-	if err := move.CheckRights(ctx, s.Client, needed...); err != nil {
-		return err
-	}
 	change, err := move.ProposeRate(ctx, s.Client, rate)
 	if err != nil {
-		return err
-	}
-	if err := move.CheckRights(ctx, s.Client, listTopicRights(change.Moves)...); err != nil {
 		return err
 	}
 	if err := printMoves(s, change.Moves); err != nil {
@@ -164,16 +155,6 @@ func Throttle(ctx context.Context, s *short.Session, rate int64) error {
 		s.Hint("on Apache Kafka, run weir move wait to remove it at the end")
 	}
 	return nil
-}
-
-// listTopicRights returns what a new throttle needs on the topics that are being copied.
-func listTopicRights(moves []move.Running) (rights []client.Right) {
-	for _, m := range moves {
-		if len(m.Adding) > 0 {
-			rights = append(rights, client.OnTopic(kmsg.ACLOperationAlterConfigs, m.Topic))
-		}
-	}
-	return slices.Compact(rights)
 }
 
 // Selection names the moves of some partitions, of a topic, or with neither all moves.
@@ -209,10 +190,6 @@ func Cancel(ctx context.Context, s *short.Session, which Selection) error {
 	warnings, err := move.ReviewCancel(ctx, s.Client, moves)
 	if err != nil {
 		return err
-	}
-	if i := slices.IndexFunc(moves, move.Running.InRun); i >= 0 {
-		warnings = append(warnings, fmt.Sprintf("%s belongs to %s, which ends with all its moves and cordons.",
-			moves[i].Partition, moves[i].StartedBy))
 	}
 	count := short.Count(len(moves), "move")
 	if err := s.ConfirmReview(ctx, warnings, "cancel "+count); err != nil {

@@ -81,10 +81,10 @@ func describeCopied(m move.Running) string {
 
 func showProgress(e *cli.Env) func([]move.Running) {
 	var meter move.Meter
-	show := move.NewPrinter(e)
+	show := short.NewProgressPrinter(e)
 	return func(moves []move.Running) {
 		if len(moves) > 0 {
-			show(meter.Measure(time.Now(), moves))
+			show(meter.Measure(time.Now(), moves).Text)
 		}
 	}
 }

@@ -85,61 +85,47 @@ func measure(ctx context.Context, c *client.Client, o Options) (*measurement, er
 }
 
 func (m *measurement) readLayout(ctx context.Context, c *client.Client) error {
-	brokers, err := listBrokers(ctx, c)
+	var layout admin.Cluster
+	if err := readBrokers(ctx, c, &layout); err != nil {
+		return err
+	}
+	refused, err := layout.ReadTopics(ctx, c, client.Routed)
 	if err != nil {
 		return err
 	}
-	topics, err := c.AllTopics(ctx, true)
-	if err != nil {
-		return err
+	for _, t := range refused {
+		m.IsUncertain, m.LacksState = true, true
+		m.addGap("topic %s: %v", t.Name, t.Err)
 	}
-	for _, t := range topics {
-		if err := client.Refused(t.ErrorCode, nil); err != nil {
-			m.IsUncertain, m.LacksState = true, true
-			m.addGap("topic %s: %v", *t.Topic, err)
-		}
+	for _, t := range layout.Topics {
 		for _, p := range t.Partitions {
-			id := balance.ID{Topic: *t.Topic, Partition: p.Partition}
-			state := balance.Partition{ID: id, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
-			m.Partitions = append(m.Partitions, sizing.Partition{Partition: state})
-			for _, replica := range p.Replicas {
-				if _, isListed := brokers[replica]; !isListed {
-					brokers[replica] = sizing.Broker{ID: replica, IsDown: true}
-				}
-			}
+			m.Partitions = append(m.Partitions, sizing.Partition{Partition: layout.Placement(p)})
 		}
 	}
-	m.Brokers = slices.SortedFunc(maps.Values(brokers), func(a, b sizing.Broker) int { return cmp.Compare(a.ID, b.ID) })
+	for _, b := range layout.Brokers {
+		m.Brokers = append(m.Brokers, sizing.Broker{ID: b.ID, Zone: b.Rack, IsDown: !b.Alive()})
+	}
 	if len(m.listLive()) == 0 {
 		return errors.New("no broker is available")
 	}
 	return nil
 }
 
-// listBrokers includes the fenced ones if the cluster can list them.
-func listBrokers(ctx context.Context, c *client.Client) (map[int32]sizing.Broker, error) {
-	brokers := map[int32]sizing.Broker{}
-	add := func(id int32, rack *string, isFenced bool) {
-		brokers[id] = sizing.Broker{ID: id, Zone: *cmp.Or(rack, new("")), IsDown: isFenced}
-	}
-	cluster, err := c.Cluster(ctx, "describeCluster", true)
-	if err == nil {
-		for _, b := range cluster.Brokers {
-			add(b.NodeID, b.Rack, b.IsFenced)
-		}
-		return brokers, nil
-	}
+// readBrokers includes the fenced ones if the cluster can list them.
+func readBrokers(ctx context.Context, c *client.Client, layout *admin.Cluster) error {
+	err := layout.ReadBrokers(ctx, c)
 	if !errors.Is(err, kerr.UnsupportedVersion) { // as before Apache Kafka 2.8
-		return nil, err
+		return err
 	}
 	metadata, err := c.Metadata(ctx, "listNodes")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	for _, b := range metadata.Brokers {
-		add(b.NodeID, b.Rack, false)
+	for _, listed := range metadata.Brokers {
+		b := layout.EnsureBroker(listed.NodeID)
+		b.Rack, b.State = *cmp.Or(listed.Rack, new("")), admin.Up
 	}
-	return brokers, nil
+	return nil
 }
 
 func (m *measurement) listLive() (ids []int32) {
@@ -224,15 +210,13 @@ func (m *measurement) setSizes() {
 func (m *measurement) readMoves(ctx context.Context, c *client.Client, source int32) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	const call = "listPartitionReassignments"
-	res, err := client.SendTo[*kmsg.ListPartitionReassignmentsResponse](ctx, c, call, source, req)
+	running, err := admin.ReadReassignments(ctx, c, source)
 	if err != nil {
 		m.addGap("moves under way, whose old and new replicas both count: %v", explain(err, "DESCRIBE on the cluster"))
 		return
 	}
 	moves := map[balance.ID]admin.Reassignment{}
-	for _, move := range admin.NewReassignments(res.Topics) {
+	for _, move := range running {
 		moves[move.Name()] = move
 	}
 	for i := range m.Partitions {

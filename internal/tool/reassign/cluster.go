@@ -5,8 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
@@ -14,18 +12,18 @@ import (
 
 // now says where the partitions of these topics stand; an unknown topic is an error.
 func (t *tool) now(ctx context.Context, topics []string) (map[client.Partition][]int32, error) {
-	all, err := t.AllTopics(ctx, true)
-	if err != nil {
+	var c admin.Cluster
+	if _, err := c.ReadTopics(ctx, t.Client, client.Routed); err != nil {
 		return nil, err
 	}
 	out := map[client.Partition][]int32{}
 	for _, name := range topics {
-		i := slices.IndexFunc(all, func(m kmsg.MetadataResponseTopic) bool { return *m.Topic == name })
-		if i < 0 {
+		topic := c.Topic(name)
+		if topic == nil {
 			return nil, cli.Failf("Topic %s not found.", name)
 		}
-		for _, p := range all[i].Partitions {
-			out[client.Partition{Topic: name, Partition: p.Partition}] = p.Replicas
+		for _, p := range topic.Partitions {
+			out[p.Name()] = p.Replicas
 		}
 	}
 	return out, nil
@@ -44,8 +42,7 @@ func topicsOf(assignments []assignment) []string {
 type move = admin.Reassignment
 
 func (t *tool) moves(ctx context.Context) ([]move, error) {
-	topics, err := t.Reassignments(ctx)
-	return admin.NewReassignments(topics), err
+	return admin.ReadReassignments(ctx, t.Client, client.Routed)
 }
 
 func find(moves []move, of client.Partition) (move, bool) {

@@ -14,9 +14,6 @@ import (
 // reviewTimeout keeps a broker that hangs from holding up a move away from it.
 const reviewTimeout = 10 * time.Second
 
-// largeCopy takes a minute at the balancer's default throttle.
-const largeCopy = 60 * balance.DefaultRate
-
 // readModel returns the cluster as the planner sees it. If that fails, it says so and returns an empty one,
 // and no engine.
 func (t *tool) readModel(ctx context.Context) (*balance.Cluster, *adminmove.Engine) {
@@ -60,7 +57,7 @@ func review(e *cli.Env, c *balance.Cluster, wanted []assignment, rate int64) adm
 	for _, text := range slices.Concat(r.Warnings, r.Notes) {
 		e.Hint("%s", text)
 	}
-	if bytes := bytesToCopy(c, in.Moves); rate < 0 && bytes >= largeCopy {
+	if bytes := bytesToCopy(c, in.Moves); rate < 0 && bytes >= adminmove.LargeCopy {
 		e.Hint("without --throttle, %s are copied at full speed, which can slow down clients", cli.Size(bytes))
 	}
 	return r

@@ -44,7 +44,7 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 	}
 	defer c.Close()
 	if o.Cancel {
-		return move.CancelRun(ctx, e, c, o.Flags())
+		return cancel(ctx, &short.Session{Env: e, Client: c, Yes: o.Yes}, o)
 	}
 	if o.SampleTime > rebalance.DefaultSampleTime {
 		e.Errorf("measuring traffic for up to %s", o.SampleTime)
@@ -63,7 +63,7 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 		e.Errorf("an unfinished run has started %s; --execute resumes it, --cancel ends it",
 			short.Count(len(p.Unfinished.Moves), "move"))
 	}
-	if len(p.Plan.Moves)+len(o.Leaving) == 0 && p.Unfinished.Empty() {
+	if p.Empty() {
 		return nil
 	}
 	for _, note := range p.Review.Notes {
@@ -77,7 +77,44 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 		e.Hint("nothing was changed; add --execute to run this plan")
 		return nil
 	}
-	return p.Execute(ctx, e, c, o.Options)
+	defer e.Status("")
+	return p.Execute(ctx, c, o.Options, newObserver(&s))
+}
+
+func cancel(ctx context.Context, s *short.Session, o Options) error {
+	warnings, err := move.ReviewCancelRun(ctx, s.Client)
+	if err != nil {
+		return err
+	}
+	if err := s.ConfirmReview(ctx, warnings, "cancel the run"); err != nil {
+		return err
+	}
+	return move.CancelRun(ctx, s.Client, o.Flags(), newObserver(s))
+}
+
+// newObserver prints what a run reports, and asks about a new plan as about the first.
+func newObserver(s *short.Session) move.Observer {
+	show := short.NewProgressPrinter(s.Env)
+	return move.Observer{
+		Observe: func(p move.Progress) { show(p.Text) },
+		Notify: func(event move.Event) {
+			s.Status("")
+			switch event.Kind {
+			case move.Remark:
+				s.Errorf("%s", event.Text)
+			case move.Hint:
+				s.Hint("%s", event.Text)
+			}
+		},
+		Confirm: func(ctx context.Context, warnings []string) error {
+			s.Status("")
+			err := s.ConfirmReview(ctx, warnings, "go on with a new plan")
+			if refusal, ok := errors.AsType[*cli.Failure](err); ok { // it says that nothing was changed
+				return &cli.Failure{Text: move.ErrNewWarnings.Error(), Hint: refusal.Hint, Code: refusal.Code}
+			}
+			return err
+		},
+	}
 }
 
 func formatRates(before, after int64) string {

@@ -2,12 +2,10 @@ package topic
 
 import (
 	"context"
-	"slices"
 
 	"weir/internal/admin"
 	"weir/internal/admin/rebalance"
 	"weir/internal/cli"
-	"weir/internal/metadata/balance"
 	"weir/internal/tool/internal/short"
 )
 
@@ -27,11 +25,6 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 		s.Reportf("Each partition of topic %s has %s already.", name, replicas)
 		return s.PrintData(table)
 	}
-	shrinks := slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
-	if shrinks && (t.Internal || admin.InternalContent(name) != "") {
-		return cli.Failf("%s holds the state of the brokers, so this command does not remove its replicas; "+
-			"weir reassign-partitions does: %s", name, admin.ShrinkGuide)
-	}
 	for _, m := range plan.Moves {
 		table.Add(m.Partition, short.List(m.From), short.List(m.To))
 	}
@@ -44,10 +37,10 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 	for _, note := range plan.Notes {
 		s.Errorf("%s", note)
 	}
-	for _, warning := range plan.Warnings {
-		s.Errorf("Warning: %s", warning)
+	if err := s.ConfirmReview(ctx, plan.Warnings, "give topic "+name+" "+replicas); err != nil {
+		return err
 	}
-	if err := confirm(ctx, s, t, "give topic %s %s", name, replicas); err != nil {
+	if _, err := admin.ReloadTopic(ctx, s.Client, t); err != nil {
 		return err
 	}
 	if err := plan.Start(ctx, s.Client); err != nil {

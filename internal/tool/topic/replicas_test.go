@@ -20,10 +20,11 @@ func TestSetReplicas(t *testing.T) {
 	c.Expect(plain, create(New{Partitions: 1, Replicas: 1}, "t"), 0, `Created`)
 	c.Write("t", 0, 3)
 	c.Expect(yes, set(4), 1, `cannot change`)
-	c.Expect(shorttest.Answer("n\n", func() {}), set(3), 1, `without a throttle`)
+	c.Expect(Session{DryRun: true}, set(3), 0, `without a throttle`)
 	c.Expect(yes, set(1), 0, `1 replica already`)
-	c.Expect(yes, set(3), 0, `has started`)
+	c.Expect(plain, set(3), 0, `has started`)
 	c.Await(asJSON, describe("t"), 0, `"isr": ?\[\d, ?\d, ?\d\]`)
+	c.Await(plain, set(1), 1, `fewer failures.*add --yes`)
 	c.Await(yes, set(1), 0, `fewer failures`)
 	c.Await(plain, describe("t"), 0, `1 partition, 1 replica`)
 
@@ -33,5 +34,5 @@ func TestSetReplicas(t *testing.T) {
 	c.Await(dryRun, set(3), 0, `without a throttle\. Dry run`)
 
 	shrink := func(ctx context.Context, s *Session) error { return SetReplicas(ctx, s, offsets, 1) }
-	c.Await(yes, shrink, 1, `does not remove its replicas; weir reassign-partitions`)
+	c.Await(yes, shrink, 1, `cannot fall except with weir reassign-partitions`)
 }

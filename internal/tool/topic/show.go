@@ -65,11 +65,11 @@ func readMoves(ctx context.Context, s *short.Session, topics []admin.Topic) []ad
 		s.Hint("running moves are unknown without DESCRIBE on the cluster, so their old and new replicas both count")
 		return nil
 	}
-	listed, err := s.Client.Reassignments(ctx)
+	listed, err := admin.ReadReassignments(ctx, s.Client, client.Routed)
 	if err != nil {
 		s.Hint("running moves are unknown, so their old and new replicas both count: %v", err)
 	}
-	return admin.NewReassignments(listed)
+	return listed
 }
 
 // Describe prints the partitions and settings of topics. It prints what it can read, and fails if that is not everything.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
@@ -43,7 +44,7 @@ type topic struct {
 	partitions []kmsg.DescribeTopicPartitionsResponseTopicPartition
 	noELR      bool // whoever answered knows nothing of eligible leaders
 	configs    []kmsg.DescribeConfigsResponseResourceConfig
-	moves      map[int32]kmsg.ListPartitionReassignmentsResponseTopicPartition
+	moves      map[int32]admin.Reassignment
 }
 
 func (t *tool) describe(ctx context.Context) error {
@@ -221,7 +222,7 @@ func (t *tool) addMoves(ctx context.Context, topics []*topic) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	moves, err := t.Reassignments(ctx)
+	moves, err := admin.ReadReassignments(ctx, t.Client, client.Routed)
 	if client.IsUnauthorized(err) {
 		t.Hint("reassignments are not shown: %v", err)
 		return nil
@@ -229,14 +230,13 @@ func (t *tool) addMoves(ctx context.Context, topics []*topic) error {
 	if err != nil {
 		return err
 	}
+	byName := map[string]*topic{}
+	for _, t := range topics {
+		t.moves, byName[t.name] = map[int32]admin.Reassignment{}, t
+	}
 	for _, m := range moves {
-		i := slices.IndexFunc(topics, func(t *topic) bool { return t.name == m.Topic })
-		if i < 0 {
-			continue
-		}
-		topics[i].moves = map[int32]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
-		for _, p := range m.Partitions {
-			topics[i].moves[p.Partition] = p
+		if t := byName[m.Topic]; t != nil {
+			t.moves[m.ID] = m
 		}
 	}
 	return nil
@@ -257,7 +257,7 @@ func (t *topic) overrides() []string {
 
 // replication is how many replicas a partition is to have when nothing moves any more.
 func (t *topic) replication(p kmsg.DescribeTopicPartitionsResponseTopicPartition) int {
-	return len(p.Replicas) - len(t.moves[p.Partition].AddingReplicas)
+	return len(p.Replicas) - len(t.moves[p.Partition].Adding)
 }
 
 // replicationFactor is that of the first partition, 0 without one.
@@ -302,7 +302,8 @@ func (t *topic) line(b *bytes.Buffer, p kmsg.DescribeTopicPartitionsResponseTopi
 	}
 	fmt.Fprintf(b, "\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", t.name, p.Partition, leader, cli.Join(p.Replicas, ","), cli.Join(p.ISR, ","))
 	if m, ok := t.moves[p.Partition]; ok {
-		fmt.Fprintf(b, "\tAdding Replicas: %s\tRemoving Replicas: %s", cli.Join(m.AddingReplicas, ","), cli.Join(m.RemovingReplicas, ","))
+		fmt.Fprintf(b, "\tAdding Replicas: %s\tRemoving Replicas: %s",
+			cli.Join(m.Adding, ","), cli.Join(m.Removing, ","))
 	}
 	eligible, last := cli.Join(p.EligibleLeaderReplicas, ","), cli.Join(p.LastKnownELR, ",")
 	if t.noELR {
@@ -327,7 +328,7 @@ func (t *tool) show(topics []*topic, keep func(*topic, kmsg.DescribeTopicPartiti
 		for _, p := range one.partitions {
 			if keep(one, p) {
 				m := one.moves[p.Partition]
-				table.Add(one.name, p.Partition, p.LeaderID, ids(p.Replicas), ids(p.ISR), ids(m.AddingReplicas), ids(m.RemovingReplicas),
+				table.Add(one.name, p.Partition, p.LeaderID, ids(p.Replicas), ids(p.ISR), ids(m.Adding), ids(m.Removing),
 					ids(p.EligibleLeaderReplicas), ids(p.LastKnownELR), one.id.String(), one.overrides())
 			}
 		}

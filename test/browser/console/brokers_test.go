@@ -96,7 +96,7 @@ func TestBrokersRebalanceAndDecommission(t *testing.T) {
 	f.screenshot("decommission")
 	f.click("Preview")
 	f.screenshot("decommission-preview")
-	f.confirm("3")
+	f.confirm("")
 	f.click("Show progress")
 	f.waitText("The decommission of broker 3 has finished", "cordon")
 	f.screenshot("decommission-finished")

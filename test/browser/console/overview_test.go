@@ -232,6 +232,7 @@ func TestSlowNodeOfTheDemoIsDrained(t *testing.T) {
 	b.click("Drain")
 	b.waitText("Drain broker 2", "one copy fewer")
 	b.screenshot("demo-drain-preview")
+	b.fill("confirm", "2")
 	b.click("Drain")
 	b.waitText("Broker 2 is drained")
 

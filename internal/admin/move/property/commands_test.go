@@ -272,7 +272,14 @@ func (w *world) decommission() {
 	w.startRun(leaving, w.drawLife())
 }
 
-// startRun accepts every warning, like a script, because a run leaves out what does not fit.
+func (c *command) observe() move.Observer {
+	return move.Observer{
+		Notify:  func(e move.Event) { c.env.Errorf("%s", e.Text) },
+		Confirm: func(context.Context, []string) error { return nil },
+	}
+}
+
+// startRun accepts every warning, as with --yes, because a run leaves out what does not fit.
 func (w *world) startRun(leaving []int32, writes int) {
 	o := rebalance.Options{Leaving: leaving, Rate: w.drawRate(), Tolerance: balance.DefaultTolerance}
 	o.IgnoreTraffic = w.dice.IntN(2) == 0
@@ -285,7 +292,7 @@ func (w *world) startRun(leaving []int32, writes int) {
 		if err != nil {
 			return err
 		}
-		if err := p.Execute(c.ctx, c.env, c.client, o); err != nil {
+		if err := p.Execute(c.ctx, c.client, o, c.observe()); err != nil {
 			return err
 		}
 		w.Do(func(s *modelcluster.State) {
@@ -315,7 +322,7 @@ func (w *world) cancelMove() {
 func (w *world) cancelRun() { w.cancelRunWith(w.drawLife()) }
 
 func (w *world) cancelRunWith(writes int) {
-	w.start(cancelsRun, "", writes, func(c *command) error { return move.CancelRun(c.ctx, c.env, c.client, "") })
+	w.start(cancelsRun, "", writes, func(c *command) error { return move.CancelRun(c.ctx, c.client, "", c.observe()) })
 }
 
 func (w *world) waitForMoves() {

@@ -1,12 +1,10 @@
 package property
 
 import (
-	"io"
 	"testing"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/move"
-	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/test/harness/modelcluster"
 )
@@ -51,7 +49,7 @@ func runBesideDiskMove(c *modelcluster.Cluster, moves []balance.Move) {
 	toDisk, err := move.Propose(c.Context(), conn, move.Request{Topic: "local", From: []int32{2}, Dir: "/d0"})
 	check(err)
 	check(toDisk.Start(c.Context(), conn))
-	run := move.Run{Plan: move.Plan{Moves: moves, Rate: 5 * megabyte}, Env: &cli.Env{Stderr: io.Discard}}
+	run := move.Run{Plan: move.Plan{Moves: moves, Rate: 5 * megabyte}}
 	ended := make(chan error)
 	go func() { ended <- run.Execute(c.Context(), conn) }()
 	c.Pass(30)
