@@ -10,6 +10,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
+	"weir/internal/config"
 	"weir/internal/metadata/policy"
 )
 
@@ -121,6 +122,8 @@ func (p *Plan) planSize(want Topic, have TopicState) {
 	case want.Partitions == 0, want.Partitions == have.Partitions:
 	case admin.InternalContent(want.Name) != "":
 		p.refusef(want.At, "%s holds the brokers' state, and must keep its %d partitions", want.Name, have.Partitions)
+	case want.Name == config.RegistryTopic:
+		p.refusef(want.At, "%s holds the schema registry's schemas, which need a single partition", want.Name)
 	case want.Partitions < have.Partitions:
 		p.refusef(want.At, "topic %[1]s has %[2]d partitions, and partitions cannot be removed; declare %[2]d, "+
 			"or delete it with all its records: weir topic delete %[1]s", want.Name, have.Partitions)

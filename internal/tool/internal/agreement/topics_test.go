@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -12,6 +13,7 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/admin/reader"
 	"weir/internal/metadata/policy"
+	"weir/internal/tool/apply"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/topic"
 	"weir/weirtest"
@@ -65,6 +67,16 @@ func (r row) deleteTopic(name string) row {
 	r.path, r.form = "/topics/delete", []string{"name", name}
 	r.command = func(ctx context.Context, s *short.Session) error { return topic.Delete(ctx, s, []string{name}) }
 	return r
+}
+
+func TestApplyAddsNoPartitionsToTheSchemas(t *testing.T) {
+	t.Parallel()
+	s := startScene(t, weirtest.Topic("_schemas", 1))
+	spec, err := apply.LoadText("f", []byte("topics: {_schemas: {partitions: 2}}"))
+	s.Check(err)
+	s.Expect(short.Session{Yes: true}, func(ctx context.Context, session *short.Session) error {
+		return apply.Run(ctx, session, spec, apply.Options{})
+	}, 1, "single partition")
 }
 
 func listTopicRows() []row {
