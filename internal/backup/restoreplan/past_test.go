@@ -284,8 +284,8 @@ func TestUntilKeepsWhatAnEndedRunHad(t *testing.T) {
 		must(t, w.Commit(t.Context(), &p))
 		plan, _ := planUntil(t, m.repository, m.now.Add(time.Minute), Choice{})
 		got := readRecords(t, m.repository, plan.Topics[0], 0, 0)
-		if len(got) != test.want || !strings.Contains(strings.Join(plan.Notes, ""), keptLate) {
-			t.Errorf("a run of %v: got %d records and %q", test.finished, len(got), plan.Notes)
+		if len(got) != test.want || !strings.Contains(strings.Join(plan.Warnings, ""), keptLate) {
+			t.Errorf("a run of %v: got %d records and %q", test.finished, len(got), plan.Warnings)
 		}
 	}
 }
@@ -301,7 +301,7 @@ func TestUntilReadsPastPointsFromTheFuture(t *testing.T) {
 	plan, _ := planUntil(t, m.repository, m.now.Add(-90*time.Minute), Choice{})
 	got := readRecords(t, m.repository, plan.Topics[0], 0, 0)
 	if len(got) != 3 || !strings.Contains(strings.Join(plan.Warnings, ""), "not relied on: 2, 3.") {
-		t.Errorf("got %d records and %q", len(got), plan.Notes)
+		t.Errorf("got %d records and %q", len(got), plan.Warnings)
 	}
 }
 
