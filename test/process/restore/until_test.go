@@ -49,7 +49,7 @@ func TestUntilUndoesDeletionsAndSettings(t *testing.T) {
 			t.Errorf("the later setting is restored: %s", configs)
 		}
 	}
-	output := sh.run(restore + ` -b $SERVERS --topic orders --as good`)
+	output := sh.run(restore + ` -b $SERVERS --topic orders --as good 2>&1`)
 	leftOut := mistake.UTC().Format(time.RFC3339Nano) + " on were left out"
 	for _, want := range []string{"orders-0 (up to 1)", "orders (flush.messages)", leftOut} {
 		if !strings.Contains(output, want) {
