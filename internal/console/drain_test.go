@@ -51,6 +51,6 @@ func TestDrainAvoidsFrozenBootstrapServer(t *testing.T) {
 	c := pagetest.New(t, startFreezingProxy(t, cluster.Node(1).Addr(), &frozen), brokers.Register)
 	c.Await("/brokers/broker?id=1", ">Drain<")
 	frozen.Store(true)
-	c.Expect(c.Confirm(c.Post("/brokers/drain", "id", "1"), ""), "Broker 1 is drained")
+	c.Expect(c.Confirm(c.Post("/brokers/drain", "id", "1"), "1"), "Broker 1 is drained")
 	c.Await("/brokers", ">Drained<")
 }
