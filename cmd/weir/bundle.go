@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,9 @@ const (
 )
 
 func bundleCommands() []*cobra.Command {
-	return []*cobra.Command{initCommand(), installBundleCommand(), addNodeCommand(), renewCommand()}
+	return []*cobra.Command{
+		initCommand(), installBundleCommand(), addNodeCommand(), renewCommand(), replaceDiskCommand(),
+	}
 }
 
 // folderCommand completes a command that writes bundles.
@@ -115,4 +118,39 @@ bundle is installed already, it replaces only renewed keys and certificates.`,
 	}
 	cmd.Flags().BoolVar(&o.NoHostCheck, "no-host-check", false, "install even if this machine lacks the host's address")
 	return cmd
+}
+
+func replaceDiskCommand() *cobra.Command {
+	var dir string
+	cmd := &cobra.Command{
+		Use: "replace-disk", Short: "Format this machine's new, empty disks", Args: arguments(0, 0),
+		Long: `Formats the empty directories of the node that weir cluster install has set up here.
+At its next start, the node copies their content from the others. First check that
+every disk is mounted, because a record that only a missing disk holds is given up.`,
+		Example: "  sudo weir cluster replace-disk",
+		Run: func(cmd *cobra.Command, _ []string) {
+			runAndExit(cmd, func(_ context.Context, e *cli.Env) error {
+				path, err := filepath.Abs(dir)
+				if err != nil {
+					return err
+				}
+				return bundle.ReplaceDisk(e, path, time.Now())
+			})
+		},
+	}
+	cmd.Flags().StringVar(&dir, "config-dir", bundle.ServiceConfigDir, "the `directory` with the node's settings")
+	return cmd
+}
+
+// adviseOnBundle returns what an installed node with an empty directory needs, or "" for a file without a bundle.
+func adviseOnBundle(file string) string {
+	dir := filepath.Dir(file)
+	if !bundle.IsInstalled(dir) {
+		return ""
+	}
+	command := "sudo weir cluster replace-disk"
+	if dir != bundle.ServiceConfigDir {
+		command = "weir cluster replace-disk --config-dir " + cli.Quote(dir)
+	}
+	return "check that every disk is mounted; only if a disk is new: " + command
 }

@@ -71,34 +71,25 @@ func formatEmpty(
 	return err
 }
 
-// areDirsEmpty reports whether all of a node's directories are empty. It refuses one of another cluster than the
-// named variable or key gives.
-func areDirsEmpty(fsys vfs.FS, node *config.Node, source, clusterID string) (bool, error) {
+// planFormat returns how formatEmpty formats the directories, or nil if it does not. It only reads.
+func planFormat(fsys vfs.FS, static *config.Static, node *config.Node, clusterID string) (*format.Choice, error) {
+	clusterID = strings.TrimSpace(clusterID)
 	all := append([]string{node.MetadataDir}, node.LogDirs...)
 	for _, dir := range all {
 		meta, err := checkpoint.ReadMetaProperties(fsys, filepath.Join(dir, checkpoint.MetaFile))
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 		case err == nil && clusterID != "" && meta.ClusterID != "" && meta.ClusterID != clusterID:
-			return false, fmt.Errorf("%s is %q, but %s belongs to cluster %q; correct it or use another volume",
-				source, clusterID, dir, meta.ClusterID)
+			return nil, fmt.Errorf("%s is %q, but %s belongs to cluster %q; correct the variable or use another volume",
+				clusterIDVariable, clusterID, dir, meta.ClusterID)
 		default: // the start reports a directory that cannot be read
-			return false, nil
+			return nil, nil
 		}
 	}
 	for _, dir := range all {
 		if err := container.CheckEmpty(fsys, dir); err != nil {
-			return false, err
+			return nil, err
 		}
-	}
-	return true, nil
-}
-
-// planFormat returns how formatEmpty formats the directories, or nil if it does not. It only reads.
-func planFormat(fsys vfs.FS, static *config.Static, node *config.Node, clusterID string) (*format.Choice, error) {
-	isEmpty, err := areDirsEmpty(fsys, node, clusterIDVariable, strings.TrimSpace(clusterID))
-	if !isEmpty {
-		return nil, err
 	}
 	choice := format.Choice{Standalone: isOwnQuorum(node)}
 	if node.Controller && len(node.QuorumVoters) == 0 && !choice.Standalone {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,9 +146,6 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 		static, node, err := readConfig(f, args, logger)
 		if err == nil {
 			err = advise(checkBeforeStart(static, node, f.formatsItself(static, args), logger), node, args)
-		}
-		if err == nil {
-			err = advise(formatReplacement(fsys, static, node, release, logger), node, args)
 		}
 		switch {
 		case err != nil:
@@ -296,7 +294,7 @@ func advise(err error, node *config.Node, args []string) error {
 		}
 	}
 	if len(args) == 1 {
-		return fmt.Errorf("%w\n%s", err, formatAdvice(node, args[0]))
+		return fmt.Errorf("%w\n%s", err, cmp.Or(adviseOnBundle(args[0]), formatAdvice(node, args[0])))
 	}
 	return addHint(err, "the node formats its directories only while all are empty. "+
 		"Check that every volume is mounted; to add a directory, run weir storage format --ignore-formatted")

@@ -99,8 +99,6 @@ func checkServer(f serverFlags, args []string, depth broker.Depth) broker.Verdic
 	switch {
 	case isMember || static.JoinsByZooKeeper():
 		err = cmp.Or(format.CheckAdoption(o.FS, node.MetadataDir, static.Authorizer()), newBootstrap(o.FS, nil, logger).CheckDirectories(node))
-	case static.String(config.KeyClusterID) != "":
-		_, err = needsReplacementFormat(o.FS, static, node)
 	case f.fromEnv:
 		_, err = planFormat(o.FS, static, node, os.Getenv(clusterIDVariable))
 	}

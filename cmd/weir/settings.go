@@ -79,7 +79,7 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 func (f serverFlags) usesDefaults(args []string) bool { return len(args) == 0 && !f.fromEnv }
 
 func (f serverFlags) formatsItself(static *config.Static, args []string) bool {
-	return len(args) == 0 || f.fromEnv || static.JoinsByZooKeeper() || static.String(config.KeyClusterID) != ""
+	return len(args) == 0 || f.fromEnv || static.JoinsByZooKeeper()
 }
 
 func readInput(f serverFlags, args []string) (in config.Input, err error) {

@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -25,9 +26,10 @@ import (
 // site is a folder that stands for several machines. The host nodeN has the address 192.0.2.N.
 type site struct {
 	*testing.T
-	dir    string
-	now    time.Time
-	output strings.Builder
+	dir     string
+	now     time.Time
+	output  strings.Builder
+	serving string // the address of a running broker
 }
 
 func newSite(t *testing.T) *site { return &site{T: t, dir: t.TempDir(), now: time.Now()} }
@@ -36,7 +38,7 @@ func (s *site) path(parts ...string) string { return filepath.Join(s.dir, filepa
 
 func (s *site) env() *cli.Env { return &cli.Env{Stdout: &s.output, Stderr: &s.output} }
 
-func network(machine string) Network {
+func (s *site) network(machine string) Network {
 	lookUp := func(_ context.Context, host string) ([]netip.Addr, error) {
 		number, found := strings.CutPrefix(strings.TrimSuffix(host, ".example"), "node")
 		ip, err := netip.ParseAddr("192.0.2." + number)
@@ -45,14 +47,21 @@ func network(machine string) Network {
 		}
 		return []netip.Addr{ip}, nil
 	}
-	return Network{LookUp: lookUp, LocalAddresses: func() ([]net.Addr, error) {
+	dial := func(_ context.Context, address string, _ *tls.Config) (net.Conn, error) {
+		if address != s.serving {
+			return nil, errors.New("connection refused")
+		}
+		conn, _ := net.Pipe()
+		return conn, nil
+	}
+	return Network{LookUp: lookUp, DialTLS: dial, LocalAddresses: func() ([]net.Addr, error) {
 		ips, err := lookUp(context.Background(), machine)
 		return []net.Addr{&net.IPNet{IP: net.ParseIP(ips[0].String())}}, err
 	}}
 }
 
 func (s *site) options(hosts ...string) Options {
-	return Options{Dir: s.path("cluster"), Hosts: hosts, ValidFor: 100 * day, Network: network("node9"), Now: s.now}
+	return Options{Dir: s.path("cluster"), Hosts: hosts, ValidFor: 100 * day, Network: s.network("node9"), Now: s.now}
 }
 
 func (s *site) init(change func(*InitOptions)) error {
@@ -68,7 +77,8 @@ func (s *site) init(change func(*InitOptions)) error {
 }
 
 func (s *site) install(bundle, machine string) error {
-	return Install(s.Context(), s.env(), InstallOptions{Bundle: s.path(bundle), Network: network(machine), Now: s.now})
+	o := InstallOptions{Bundle: s.path(bundle), Network: s.network(machine), Now: s.now}
+	return Install(s.Context(), s.env(), o)
 }
 
 func (s *site) check(err error) {
@@ -213,7 +223,7 @@ func TestInstallTouchesNothingThatExists(t *testing.T) {
 	former := "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://a:1,CONTROLLER://a:2\n" +
 		"controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=a:2\nlog.dirs=" + s.path("old")
 	s.write("node1/server.properties", former)
-	s.wantRefusal("server.properties is in use", install)
+	s.wantRefusal("server.properties may be in use", install)
 
 	s.check(os.RemoveAll(s.path("old")))
 	s.wantChanged(install, "node1/server.properties")
@@ -221,6 +231,8 @@ func TestInstallTouchesNothingThatExists(t *testing.T) {
 		t.Error("the former file was not kept")
 	}
 	s.wantChanged(install)
+	s.write("node1/node.json", strings.Replace(s.read("node1/node.json"), `"nodeId": 1`, `"nodeId": 7`, 1))
+	s.wantRefusal("this machine is node 7", install)
 }
 
 func TestRenewalReplacesOnlyKeys(t *testing.T) {
@@ -229,9 +241,9 @@ func TestRenewalReplacesOnlyKeys(t *testing.T) {
 	install := func() error { return s.install("cluster/node1", "node1") }
 	s.check(install())
 	s.check(os.CopyFS(s.path("stale"), os.DirFS(s.path("cluster/node1"))))
-	s.write("node1/server.properties", s.read("node1/server.properties")+"num.partitions=3\n")
+	s.write("node1/server.properties", s.read("node1/server.properties")+"broker.rack=${env:UNSET}\n")
 	s.write("node1/ca.pem", s.read("node1/ca.pem")+"\n")
-	s.check(os.RemoveAll(s.path("node1/b"))) // not mounted
+	s.check(errors.Join(os.RemoveAll(s.path("node1/a")), os.RemoveAll(s.path("node1/b")))) // not mounted
 
 	s.now = s.now.Add(99 * day)
 	o := s.options("node1")
@@ -242,7 +254,7 @@ func TestRenewalReplacesOnlyKeys(t *testing.T) {
 		t.Errorf("the names are %q", names)
 	}
 	if _, err := os.Stat(s.path("node1/b")); err == nil {
-		t.Error("a directory was formatted beside one that has data")
+		t.Error("a renewal has formatted a directory")
 	}
 	s.wantChanged(func() error { return s.install("stale", "node1") })
 
@@ -250,17 +262,37 @@ func TestRenewalReplacesOnlyKeys(t *testing.T) {
 	s.wantRefusal("certificate has expired", func() error { return s.install("cluster/node2", "node2") })
 }
 
-func TestFirstControllerIsNotFormattedTwice(t *testing.T) {
+func TestReplacementsNeverFoundACluster(t *testing.T) {
 	s := newSite(t)
-	s.check(s.init(func(o *InitOptions) { o.Hosts = o.Hosts[:1] }))
-	s.check(s.install("cluster/node1", "node1"))
-	s.check(AddNodes(t.Context(), s.env(), s.options("node2", "node3"), []string{"broker", "controller"}))
-	text := s.read("cluster/node1/server.properties")
-	if !strings.Contains(text, "=node1:9093,node2:9093,node3:9093\n") {
-		t.Errorf("a replacement would not find the new controllers:\n%s", text)
+	s.check(s.init(func(o *InitOptions) { o.Hosts = o.Hosts[:2] }))
+	install := func() error { return s.install("cluster/node1", "node1") }
+	replaceDisk := func() error { return ReplaceDisk(s.env(), s.path("node1"), s.now) }
+	isFounder := func() bool {
+		snapshots, err := filepath.Glob(s.path("node1/a/__cluster_metadata-0/*.checkpoint"))
+		s.check(err)
+		return slices.ContainsFunc(snapshots, func(path string) bool {
+			return strings.Contains(s.read(strings.TrimPrefix(path, s.dir)), "node1")
+		})
 	}
-	s.check(errors.Join(os.RemoveAll(s.path("node1/a")), os.RemoveAll(s.path("node1/b"))))
-	s.wantRefusal("could start an empty cluster", func() error { return s.install("cluster/node1", "node1") })
+	s.check(install())
+	if !isFounder() {
+		t.Error("the first controller has no voters")
+	}
+	s.wantRefusal("no directory of this node is empty", replaceDisk)
+	s.check(os.RemoveAll(s.path("node1/b")))
+	s.wantChanged(replaceDisk)
+	s.read("node1/b/meta.properties")
+	s.check(os.RemoveAll(s.path("node1/a")))
+	s.wantRefusal("knows no other", replaceDisk)
+
+	s.serving = "node2:9094"
+	s.check(os.RemoveAll(s.path("node1")))
+	s.wantRefusal("knows no other", install)
+	s.check(AddNodes(t.Context(), s.env(), s.options("node3", "node4"), []string{"controller"}))
+	s.check(install())
+	if isFounder() {
+		t.Error("a new machine has the first voters")
+	}
 }
 
 func TestAddedNodesGetTheirOwnIDs(t *testing.T) {

@@ -24,6 +24,7 @@ const (
 	nodeKeyFile         = "node.pem"
 	clientKeyFile       = "client.pem"
 	clientAuthorityFile = "client-ca.pem"
+	labelFile           = "node.json"
 	foundingFile        = "founding.json"
 )
 

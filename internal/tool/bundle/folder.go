@@ -108,7 +108,8 @@ func (f *folder) addBundle(n Node) error {
 		return errors.New(report.Warnings[0].String())
 	}
 	f.pending[name] = text
-	return f.addCertificates(n)
+	own := label{identity{f.layout.ClusterID, n.ID}, n.Host, n.expand(f.layout.ConfigDir)}
+	return errors.Join(f.pending.addJSON(filepath.Join(n.Host, labelFile), own), f.addCertificates(n))
 }
 
 func (f *folder) addCertificates(n Node) error {

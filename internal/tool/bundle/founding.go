@@ -15,6 +15,8 @@ import (
 type founding struct {
 	// Controllers is the value of weir storage format --initial-controllers.
 	Controllers string `json:"initialControllers"`
+	// Brokers are the addresses at which the cluster shows that it has been founded.
+	Brokers []string `json:"brokers"`
 	// Admin lets a node check the administrator's password. Nobody can log in with it.
 	Admin credential `json:"admin"`
 }
@@ -39,7 +41,8 @@ func newFounding(l *Layout, password string) (founding, error) {
 	}
 	r, err := format.ParseScram(fmt.Sprintf("%s=[name=%s,password=%s]", mechanism, adminUser, password), rand.Reader)
 	admin := credential{r.Name, r.Mechanism, r.Iterations, r.Salt, r.StoredKey, r.ServerKey}
-	return founding{Controllers: strings.Join(voters, ","), Admin: admin}, err
+	brokers := l.listAddresses("broker", isBroker)
+	return founding{Controllers: strings.Join(voters, ","), Brokers: brokers, Admin: admin}, err
 }
 
 func (c credential) record() records.UserScramCredentialRecord {

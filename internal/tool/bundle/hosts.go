@@ -2,18 +2,21 @@ package bundle
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 
 	"weir/internal/cli"
 )
 
-// Network is what the checks of host names need to know.
+// Network is what the checks of hosts need.
 type Network struct {
 	LookUp         func(ctx context.Context, host string) ([]netip.Addr, error)
 	LocalAddresses func() ([]net.Addr, error)
+	DialTLS        func(ctx context.Context, address string, conf *tls.Config) (net.Conn, error)
 }
 
 // SystemNetwork returns the Network of this machine.
@@ -23,6 +26,9 @@ func SystemNetwork() Network {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},
 		LocalAddresses: net.InterfaceAddrs,
+		DialTLS: func(ctx context.Context, address string, conf *tls.Config) (net.Conn, error) {
+			return (&tls.Dialer{Config: conf}).DialContext(ctx, "tcp", address)
+		},
 	}
 }
 
@@ -68,6 +74,30 @@ func (n Network) checkLocal(ctx context.Context, host string) error {
 		}
 	}
 	return failf(hint, "this bundle is for %s, but this machine lacks its address, %s", host, addresses[0].Unmap())
+}
+
+// isAnyServing reports whether a broker completes a handshake. It does so only once its cluster has had a leader.
+func (n Network) isAnyServing(ctx context.Context, brokers []string, conf *tls.Config) bool {
+	const patience = 5 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	results := make(chan bool, len(brokers))
+	for _, address := range brokers {
+		go func() {
+			conn, err := n.DialTLS(ctx, address, conf)
+			if err == nil {
+				conn.Close()
+			}
+			results <- err == nil
+		}()
+	}
+	for range brokers {
+		isServing := <-results
+		if isServing {
+			return true
+		}
+	}
+	return false
 }
 
 func failf(hint, format string, args ...any) error {

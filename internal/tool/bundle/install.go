@@ -1,19 +1,15 @@
 package bundle
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/cli"
-	"weir/internal/config"
 )
 
 // ServiceConfigDir is where the systemd unit reads its settings.
@@ -31,80 +27,45 @@ type InstallOptions struct {
 // installation is a bundle on its way to a machine.
 type installation struct {
 	InstallOptions
-	identity
-	files     files // those still to be written
-	node      *config.Node
-	host      string
-	configDir string
-	// isRepeat is set if the machine has this node's settings already.
-	isRepeat bool
-	remarks  []string
-}
-
-// identity is what a bundle, an installed file and a formatted directory must agree on.
-type identity struct {
-	clusterID string
-	nodeID    int32
-}
-
-func (i identity) String() string {
-	return fmt.Sprintf("node %d of the cluster %s", i.nodeID, i.clusterID)
+	label
+	env     *cli.Env
+	service service
+	files   files
 }
 
 // Install copies a bundle's files to their place, and formats the node's directories if all are empty.
-// Where the bundle is installed already, it replaces only the keys and certificates that have been renewed.
-func Install(ctx context.Context, e *cli.Env, o InstallOptions) error {
-	in := &installation{InstallOptions: o, files: files{}}
+// Where the bundle is installed already, it replaces only the keys that have been renewed.
+func Install(ctx context.Context, e *cli.Env, o InstallOptions) (err error) {
+	in := &installation{InstallOptions: o, env: e, files: files{}}
 	if err := in.readBundle(); err != nil {
 		return err
 	}
 	if !o.NoHostCheck {
-		if err := o.Network.checkLocal(ctx, in.host); err != nil {
+		if err := o.Network.checkLocal(ctx, in.Host); err != nil {
 			return err
 		}
 	}
-	service, err := findService(in.configDir)
+	in.service, err = findService(in.ConfigDir)
 	if err != nil {
 		return err
 	}
-	if err := in.compareSettings(); err != nil {
+	installed, err := readLabel(in.ConfigDir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return in.installFirst(ctx)
+	case err != nil:
 		return err
+	case installed.identity != in.identity:
+		return failf("to give that node up, stop it, and move "+in.ConfigDir+" and its data directories away",
+			"this machine is %s, but the bundle is for %s", installed.identity, in.identity)
 	}
-	if err := in.compareCertificates(); err != nil {
-		return err
-	}
-	isEmpty, err := in.inspectDirs()
-	if err != nil {
-		return err
-	}
-	// The settings come last. With them, a node would join on empty directories, even if its cluster is new.
-	if isEmpty {
-		if err := in.formatDirs(service); err != nil {
-			return err
-		}
-		e.Printf("Formatted %s.\n", strings.Join(listDirs(in.node), ", "))
-	}
-	if err := in.files.writeBelow(in.configDir, settingsFile, service.access()); err != nil {
-		return err
-	}
-	in.printResult(e, service, isEmpty)
-	return nil
+	return in.renewKeys()
 }
 
 func (in *installation) readBundle() error {
 	entries, err := os.ReadDir(in.Bundle)
 	if err != nil {
 		return err
-	}
-	has := func(name string) bool {
-		return slices.ContainsFunc(entries, func(entry fs.DirEntry) bool { return entry.Name() == name })
-	}
-	if has(authorityKeyFile) {
-		return failf("copy only the folder that is named after this machine, and delete any other copy here",
-			"%s is not a bundle: it has %s, which must stay away from the nodes", in.Bundle, authorityKeyFile)
-	}
-	if !has(settingsFile) {
-		return fmt.Errorf("%s is not a bundle: it has no %s", in.Bundle, settingsFile)
 	}
 	for _, entry := range entries {
 		if entry.IsDir() || entry.Name() == foundingFile {
@@ -115,135 +76,90 @@ func (in *installation) readBundle() error {
 			return err
 		}
 	}
-	return in.readIdentity()
-}
-
-func (in *installation) readIdentity() error {
-	path := filepath.Join(in.Bundle, settingsFile)
-	report := readSettings(path, in.files[settingsFile])
-	if err := report.Err(); err != nil {
-		return err
+	if in.files[authorityKeyFile] != nil {
+		return failf("copy only the folder that is named after this machine, and delete any other copy here",
+			"%s is not a bundle: it has %s, which must stay away from the nodes", in.Bundle, authorityKeyFile)
 	}
-	for _, warning := range report.Warnings {
-		in.remarks = append(in.remarks, warning.String())
-	}
-	in.node = report.Node
-	in.identity = identity{report.Static.String(config.KeyClusterID), in.node.NodeID}
-	in.host = slices.Concat(in.node.ControllerAddresses, in.node.Advertised)[0].Host
-	keys := report.Static.String("ssl.keystore.location")
-	if in.clusterID == "" || in.host == "" || filepath.Base(keys) != nodeKeyFile {
-		return fmt.Errorf("%s needs %s, a host in advertised.listeners, and an ssl.keystore.location that ends in %s",
-			path, config.KeyClusterID, nodeKeyFile)
-	}
-	in.configDir = filepath.Dir(keys)
-	return checkDirs(append(listDirs(in.node), in.configDir)...)
-}
-
-// compareSettings decides what becomes of a server.properties that the machine has already.
-func (in *installation) compareSettings() error {
-	path := filepath.Join(in.configDir, settingsFile)
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	report := readSettings(path, text)
-	if err := report.Err(); err != nil {
-		return failf("correct that file, or move it away if no node uses it",
-			"cannot tell which node %s is for: %v", path, err)
-	}
-	installed := identity{report.Static.String(config.KeyClusterID), report.Node.NodeID}
-	if installed == in.identity {
-		if !bytes.Equal(text, in.files[settingsFile]) {
-			in.remarks = append(in.remarks, path+" differs from the bundle's, and stays as it is")
+	for _, name := range []string{labelFile, settingsFile, nodeKeyFile} {
+		if in.files[name] == nil {
+			return fmt.Errorf("%s is not a complete bundle: it has no %s", in.Bundle, name)
 		}
-		in.isRepeat = true
-		in.node = report.Node
-		return in.keepInstalledFiles()
 	}
-	// The package's sample may go, but not the file of a node that has run.
-	if _, err := in.findEmptyDirs(report.Node); err != nil {
-		return fmt.Errorf("%s is in use: %w", path, err)
-	}
-	saved := settingsFile + in.Now.UTC().Format(".2006-01-02T150405Z")
-	in.files[saved] = text
-	in.remarks = append(in.remarks, "the former "+settingsFile+" is now "+filepath.Join(in.configDir, saved))
-	return nil
+	in.label, err = readLabel(in.Bundle)
+	return err
 }
 
-// keepInstalledFiles spares what the operator may have changed on the machine, such as a second trusted authority.
-func (in *installation) keepInstalledFiles() error {
-	for name := range in.files {
-		if name == nodeKeyFile || name == clientKeyFile {
-			continue
-		}
-		_, err := os.Stat(filepath.Join(in.configDir, name))
-		if err == nil {
-			delete(in.files, name)
-		} else if !errors.Is(err, fs.ErrNotExist) {
+func (in *installation) installFirst(ctx context.Context) error {
+	for _, store := range in.listKeystores() {
+		if err := in.checkKeystore(store, in.Bundle); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-// compareCertificates leaves out those of an outdated bundle, and checks that the node can use the others.
-func (in *installation) compareCertificates() error {
-	if err := in.compareCertificate(nodeKeyFile, authorityFile); err != nil {
-		return err
-	}
-	if in.files[clientKeyFile] == nil {
-		return nil
-	}
-	return in.compareCertificate(clientKeyFile, clientAuthorityFile)
-}
-
-func (in *installation) compareCertificate(name, trustName string) error {
-	path, target := filepath.Join(in.Bundle, name), filepath.Join(in.configDir, name)
-	pair, err := readPair(path, path)
+	d, err := readDisks(in.env, filepath.Join(in.Bundle, settingsFile), in.identity)
 	if err != nil {
 		return err
 	}
-	old, err := readPair(target, target)
-	if in.isRepeat && err == nil { // a file that cannot be read is replaced
-		isOutdated := pair.Leaf.NotBefore.Before(old.Leaf.NotBefore)
-		if isOutdated {
-			in.remarks = append(in.remarks, target+" is newer than the bundle's, and stays as it is")
-		}
-		if isOutdated || pair.Leaf.Equal(old.Leaf) {
-			delete(in.files, name)
-			return nil
-		}
-	}
-	trustPath := filepath.Join(in.Bundle, trustName)
-	if in.isRepeat && in.files[trustName] == nil {
-		trustPath = filepath.Join(in.configDir, trustName)
-	}
-	authorities, err := readAuthorities(trustPath)
+	saved, err := in.saveFormerSettings()
 	if err != nil {
 		return err
 	}
-	if err := verify(pair, authorities, []string{in.host}, in.Now); err != nil {
-		return failf("check this machine's clock and "+trustPath+"; weir cluster renew makes new certificates",
-			"%s: %v", path, err)
+	// An empty directory beside a formatted one may be a disk that is not mounted.
+	if len(d.empty) == len(listDirs(d.node)) {
+		first, err := in.findFounding(ctx, d)
+		if err != nil {
+			return err
+		}
+		if err := d.format(in.env, in.service, first, in.Now); err != nil {
+			return err
+		}
 	}
+	// The label comes last, so that an interrupted installation can be repeated.
+	if err := in.files.writeBelow(in.ConfigDir, labelFile, in.service.access()); err != nil {
+		return err
+	}
+	if saved != "" {
+		in.env.Printf("The former %s is now %s.\n", settingsFile, saved)
+	}
+	in.env.Printf("Installed %s in %s.\n", in.identity, in.ConfigDir)
+	in.service.printStart(in.env, in.ConfigDir)
 	return nil
 }
 
-func (in *installation) printResult(e *cli.Env, s service, isFormatted bool) {
-	for _, remark := range in.remarks {
-		e.Hint("%s", remark)
+// saveFormerSettings makes way for the bundle's file. The package's sample may go, but not the file of a node that
+// has data.
+func (in *installation) saveFormerSettings() (savedAs string, err error) {
+	path := filepath.Join(in.ConfigDir, settingsFile)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
 	}
-	switch {
-	case !in.isRepeat:
-		e.Printf("Installed %s in %s.\n", in.identity, in.configDir)
-	case len(in.files) == 0:
-		e.Printf("The files in %s are up to date.\n", in.configDir)
-	default:
-		e.Printf("Renewed the files in %s. A running node uses them within seconds.\n", in.configDir)
+	if _, err := readDisks(in.env, path, in.identity); err != nil {
+		return "", failf("move that file away if no node needs it", "%s may be in use: %v", path, err)
 	}
-	if isFormatted || !in.isRepeat {
-		e.Printf("Start the node:\n  %s\n", s.startCommand(filepath.Join(in.configDir, settingsFile)))
+	name := settingsFile + in.Now.UTC().Format(".2006-01-02T150405Z")
+	in.files[name] = text
+	return filepath.Join(in.ConfigDir, name), nil
+}
+
+// findFounding returns nil for a node that joins. A first controller does so too once its cluster serves, because its
+// machine is then a replacement, which must not start the cluster again.
+func (in *installation) findFounding(ctx context.Context, d disks) (*founding, error) {
+	first := new(founding)
+	err := readJSON(filepath.Join(in.Bundle, foundingFile), first)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, d.checkCanJoin()
+	} else if err != nil {
+		return nil, err
 	}
+	conf, err := readClientTLS(in.Bundle)
+	if err != nil {
+		return nil, err
+	}
+	if in.Network.isAnyServing(ctx, first.Brokers, conf) {
+		in.env.Println("The cluster runs already, so this node joins it as a replacement.")
+		return nil, d.checkCanJoin()
+	}
+	return first, nil
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"syscall"
@@ -28,7 +29,7 @@ func findService(configDir string) (service, error) {
 		return service{}, nil
 	}
 	if os.Geteuid() != 0 {
-		return service{}, failf("run this command with sudo", "only root can install a bundle in %s", configDir)
+		return service{}, failf("run this command with sudo", "only root can set up the node in %s", configDir)
 	}
 	account, err := user.Lookup(serviceUser)
 	if err != nil {
@@ -82,9 +83,10 @@ func (s service) runAs(work func() error) error {
 	return errors.Join(err, syscall.Seteuid(0), syscall.Setegid(gid))
 }
 
-func (s service) startCommand(settingsPath string) string {
+func (s service) printStart(e *cli.Env, configDir string) {
+	command := "weir server " + cli.Quote(filepath.Join(configDir, settingsFile))
 	if s.isPackaged {
-		return "sudo systemctl enable --now --no-block weir"
+		command = "sudo systemctl enable --now --no-block weir"
 	}
-	return "weir server " + cli.Quote(settingsPath)
+	e.Printf("Start the node:\n  %s\n", command)
 }

@@ -75,8 +75,6 @@ func (l *Layout) writeIdentity(t *settingsText, n Node) {
 	if n.Rack != "" {
 		t.set("broker.rack", n.Rack)
 	}
-	t.comment("If all its directories are empty, the node joins this cluster as a replacement.")
-	t.set(config.KeyClusterID, l.ClusterID)
 	t.set(controllersKey, l.listAddresses("controller", isController)...)
 	if n.Controller {
 		t.set("controller.quorum.auto.join.enable", "true")

@@ -178,13 +178,18 @@ func TestBundledClusterGrowsRenewsAndReplaces(t *testing.T) {
 	b.await(4, 3)
 	b.run("rebalance", "--execute")
 
-	// A new disk joins without any command.
+	// An empty directory may be a disk that is not mounted, so only a command formats it.
 	b.stop(first[0], syscall.SIGKILL)
 	b.check(os.RemoveAll(filepath.Join(b.dir, first[0], "data")))
+	output, err := b.try("server", first[0]+"/server.properties")
+	if err == nil || !strings.Contains(output, "weir cluster replace-disk --config-dir "+first[0]) {
+		t.Fatalf("the start on an empty directory gives %v:\n%s", err, output)
+	}
+	b.run("cluster", "replace-disk", "--config-dir", first[0])
 	b.start(first[0])
 	b.await(4, 3)
 
-	// A new machine is formatted with the ids that the old one began with.
+	// A new machine gets the bundle that the old one began with.
 	b.stop(first[1], syscall.SIGKILL)
 	b.check(os.RemoveAll(filepath.Join(b.dir, first[1])))
 	b.install(first[1])
@@ -199,28 +204,28 @@ func TestBundledClusterGrowsRenewsAndReplaces(t *testing.T) {
 	l.Verify(t)
 }
 
-func TestEmptiedBundlesStartNoCluster(t *testing.T) {
+func TestOnlyControllerIsInstalledOnce(t *testing.T) {
 	t.Parallel()
-	b := newBundled(t, "127.0.0.1")
-	b.install("127.0.0.1")
-	data := filepath.Join(b.dir, "127.0.0.1", "data")
-	b.check(os.RemoveAll(data))
-	for _, flags := range [][]string{nil, {"--check"}} {
-		output, err := b.try(append([]string{"server", "127.0.0.1/server.properties"}, flags...)...)
-		if err == nil || !strings.Contains(output, "knows no other") {
-			t.Errorf("the only controller accepts an empty disk with %q: %v\n%s", flags, err, output)
+	const controller, broker = "127.0.0.1", "127.0.0.2"
+	b := newBundled(t, controller, broker)
+	b.install(broker)
+	b.start(broker)
+	testnode.Until(t, testnode.Patience, "the broker's port", func() error {
+		conn, err := net.Dial("tcp", net.JoinHostPort(broker, b.port))
+		if err == nil {
+			conn.Close()
 		}
-	}
-	if _, err := os.Stat(data); err == nil {
-		t.Error("the directory was formatted")
-	}
+		return err
+	})
+	b.install(controller) // a broker that waits is no sign of a cluster
+	b.start(controller)
+	b.await(2, 1)
 
-	b.check(os.Mkdir(data, 0o700))
-	meta := []byte("version=1\ncluster.id=other\nnode.id=1\n")
-	b.check(os.WriteFile(filepath.Join(data, "meta.properties"), meta, 0o600))
-	output, err := b.try("server", "--check", "127.0.0.1/server.properties")
-	if err == nil || !strings.Contains(output, `belongs to cluster "other"`) {
-		t.Errorf("the node accepts another cluster's disk: %v\n%s", err, output)
+	b.stop(controller, syscall.SIGKILL)
+	b.check(os.RemoveAll(filepath.Join(b.dir, controller)))
+	output, err := b.try("cluster", "install", "weir-cluster/"+controller)
+	if err == nil || !strings.Contains(output, "Lost quorum") {
+		t.Errorf("the bundle would start an empty cluster: %v\n%s", err, output)
 	}
 }
 
