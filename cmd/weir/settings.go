@@ -88,7 +88,7 @@ func readInput(f serverFlags, args []string) (in config.Input, err error) {
 		in.Environ = append([]string{}, os.Environ()...)
 	}
 	switch variables := container.Read(in.Environ); {
-	case variables[container.PodPropertiesVariable] != "": // the chart also names a file, for images that lack this case
+	case variables[container.PodPropertiesVariable] != "":
 		in.Name = container.PodPropertiesVariable
 		in.Text, err = variables.PodProperties()
 		return in, err
