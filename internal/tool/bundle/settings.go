@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	adminUser   = "admin"
+	// All mechanisms share one set of names, and an identity provider may well have a user "admin".
+	adminUser   = "weir-admin"
 	nodeSubject = "weir-node"
 	mechanism   = "SCRAM-SHA-512"
 	loginModule = "org.apache.kafka.common.security.scram.ScramLoginModule required"

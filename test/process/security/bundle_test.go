@@ -137,7 +137,7 @@ func (b *bundled) trust() *tls.Config {
 
 func (b *bundled) startLoad() *load.Load {
 	b.run("topic", "create", "orders", "--partitions", "6")
-	login := scram.Auth{User: "admin", Pass: readAdminPassword(b.t, b.dir)}
+	login := scram.Auth{User: "weir-admin", Pass: readAdminPassword(b.t, b.dir)}
 	l := load.Start(b.t, load.Config{Topic: "orders", Partitions: 6, Client: []kgo.Opt{
 		kgo.SeedBrokers("127.0.0.1:"+b.port, "127.0.0.2:"+b.port),
 		kgo.DialTLSConfig(b.trust()), kgo.SASL(login.AsSha512Mechanism()),
