@@ -170,7 +170,9 @@ func (r *rig) addTopicLocked(name string, partitions int32, replicas int16) uuid
 	id := uuid.UUID{0: 1, 15: r.ids}
 	r.publishLocked(&records.TopicRecord{Name: name, TopicID: id})
 	for p := range partitions {
-		r.publishLocked(&records.PartitionRecord{TopicID: id, PartitionID: p, Replicas: []int32{1, 2}[:replicas], ISR: []int32{1}, Leader: 1})
+		r.publishLocked(&records.PartitionRecord{
+			TopicID: id, PartitionID: p, Replicas: []int32{1, 2, 3}[:replicas], ISR: []int32{1}, Leader: 1,
+		})
 	}
 	return id
 }

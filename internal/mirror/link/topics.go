@@ -113,7 +113,8 @@ func (r *runner) newTopic(
 		Topic: *t.Topic, NumPartitions: int32(len(t.Partitions)), ReplicationFactor: plan.ReplicationFactor(x.img, r.o.ReplicationFactor, t),
 	}
 	local := x.img.Configs(image.ResourceBroker, "")[plan.KeyMinISR]
-	minimum := plan.MinISR(local, row.ReplicationFactor, t, source.topics[row.Topic].Configs, source.version)
+	entries := source.topics[row.Topic].Configs
+	minimum := plan.MinISR(local, row.ReplicationFactor, x.img.NumBrokers(), t, entries, source.version)
 	configs = append(configs, minimum...)
 	create := mirror.CreateValue(r.name, t.TopicID)
 	for _, e := range append(configs, mirror.Edit{Key: mirror.CreateKey, Value: &create}) {

@@ -49,12 +49,24 @@ func TestTopicsAreCreatedButNeverTakenOverOrDeleted(t *testing.T) {
 
 func TestMinimumIsCopiedOnlyAtCreation(t *testing.T) {
 	inRig(t, func(r *rig) {
+		r.change(func() { r.publishLocked(&records.RegisterBrokerRecord{BrokerID: 3, Fenced: true}) })
 		r.src.topics["orders"].minISR = "3"
 		r.start(mirror.Link{Topics: ".*"})
 		r.src.change(func() { r.src.topics["orders"].minISR = "1" })
 		r.settle()
 		if got := r.image().Configs(image.ResourceTopic, "orders")["min.insync.replicas"]; got != "3" {
 			t.Errorf("the mirror's minimum is %q", got)
+		}
+	})
+}
+
+func TestMirrorOnTwoBrokersKeepsASpareReplica(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.topics["orders"].minISR = "2"
+		r.start(mirror.Link{Topics: ".*"})
+		got, isSet := r.image().Configs(image.ResourceTopic, "orders")["min.insync.replicas"]
+		if r.topic("orders") == nil || isSet {
+			t.Errorf("the mirror is missing, or has the minimum %q", got)
 		}
 	})
 }

@@ -14,9 +14,10 @@ import (
 const KeyMinISR = "min.insync.replicas"
 
 // MinISR returns the override that keeps a new mirror as durable as its source, unless this cluster's value does that.
-// local is that value, or "" for the default. replicas is the mirror's number, or -1 for the default.
+// local is that value, or "" for the default. replicas is the mirror's number, or -1 for the default,
+// which the number of brokers limits.
 func MinISR(
-	local string, replicas int16, s *kmsg.MetadataResponseTopic,
+	local string, replicas int16, brokers int, s *kmsg.MetadataResponseTopic,
 	entries []kmsg.DescribeConfigsResponseResourceConfig, version int16,
 ) []mirror.Edit {
 	const builtIn = 2
@@ -30,16 +31,15 @@ func MinISR(
 		here = builtIn
 	}
 	if replicas < 0 {
-		replicas = config.DefaultReplicas
+		replicas = int16(min(config.DefaultReplicas, brokers))
 	}
 	sourceReplicas := math.MaxInt16
 	for _, p := range s.Partitions {
 		sourceReplicas = min(sourceReplicas, len(p.Replicas))
 	}
-	if wanted >= sourceReplicas {
-		wanted = sourceReplicas
-	} else {
-		wanted = min(wanted, int(replicas)-1) // the source outlives the loss of a broker, and so must the mirror
+	wanted = min(wanted, sourceReplicas)
+	if int(replicas) < sourceReplicas {
+		wanted = min(wanted, int(replicas)-1) // a smaller mirror must outlive the loss of a broker
 	}
 	// An equal override is copied too, because the default is lowered for a topic with few replicas.
 	if wanted < builtIn || wanted < here || wanted == here && !overridden[KeyMinISR] {

@@ -12,25 +12,30 @@ func TestNewMirrorIsAsDurableAsItsSource(t *testing.T) {
 		sourceReplicas int
 		local          string
 		replicas       int16
+		brokers        int
 		want           string
 	}{
-		{"+min.insync.replicas=3", 3, "02", 3, "3"},
-		{"min.insync.replicas=3", 5, "", 5, "3"},
-		{"min.insync.replicas=2", 3, "1", 3, "2"},
-		{"min.insync.replicas=2", 3, "1", -1, "2"},
-		{"+min.insync.replicas=2", 2, "02", 2, "2"},
-		{"min.insync.replicas=2", 3, "02", 3, ""},
-		{"+min.insync.replicas=1", 3, "02", 3, ""},
-		{"+min.insync.replicas=2", 3, "3", 4, ""},
-		{"+min.insync.replicas=3", 5, "1", 3, "2"},
-		{"+min.insync.replicas=2", 3, "1", 2, ""},
-		{"min.insync.replicas=2", 1, "1", -1, ""},
-		{"retention.ms=1", 3, "1", 3, ""},
+		{"+min.insync.replicas=3", 3, "02", 3, 5, "3"},
+		{"min.insync.replicas=3", 5, "", 5, 5, "3"},
+		{"min.insync.replicas=2", 3, "1", 3, 5, "2"},
+		{"min.insync.replicas=2", 3, "1", -1, 5, "2"},
+		{"+min.insync.replicas=2", 2, "02", 2, 5, "2"},
+		{"min.insync.replicas=2", 3, "02", 3, 5, ""},
+		{"+min.insync.replicas=1", 3, "02", 3, 5, ""},
+		{"+min.insync.replicas=2", 3, "3", 4, 5, ""},
+		{"+min.insync.replicas=3", 5, "1", 3, 5, "2"},
+		{"+min.insync.replicas=2", 3, "1", 2, 5, ""},
+		{"min.insync.replicas=2", 1, "1", -1, 5, ""},
+		{"+min.insync.replicas=2", 3, "01", -1, 2, ""},
+		{"+min.insync.replicas=3", 3, "01", -1, 2, ""},
+		{"+min.insync.replicas=2", 2, "01", -1, 1, ""},
+		{"+min.insync.replicas=4", 4, "1", 3, 3, "2"},
+		{"retention.ms=1", 3, "1", 3, 5, ""},
 	} {
 		partition := kmsg.MetadataResponseTopicPartition{Replicas: make([]int32, c.sourceReplicas)}
 		topic := &kmsg.MetadataResponseTopic{Partitions: []kmsg.MetadataResponseTopicPartition{partition}}
 		got := ""
-		for _, e := range MinISR(c.local, c.replicas, topic, entries(4, c.source), 4) {
+		for _, e := range MinISR(c.local, c.replicas, c.brokers, topic, entries(4, c.source), 4) {
 			got = *e.Value
 		}
 		if got != c.want {
