@@ -21,7 +21,7 @@ func TestTopicsDoNotShareFolderWhereCaseIsIgnored(t *testing.T) {
 	f := runFake(t, func(f testing.TB) {
 		c := weirtest.Start(f, weirtest.Topic(topic, 3))
 		for alias, name := range map[string]string{"Orders-0": "orders-0", "META.PROPERTIES": "meta.properties"} {
-			if err := os.Symlink(name, filepath.Join(f.(*fakeTest).dir, "node-1", alias)); err != nil && !os.IsExist(err) {
+			if err := os.Symlink(name, filepath.Join(c.Dir(), "node-1", alias)); err != nil && !os.IsExist(err) {
 				t.Error(err)
 			}
 		}

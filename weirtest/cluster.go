@@ -12,6 +12,8 @@ package weirtest
 
 import (
 	"context"
+	"errors"
+	"os"
 	"strings"
 	"testing"
 
@@ -21,6 +23,7 @@ import (
 // Cluster is a set of nodes in this process.
 type Cluster struct {
 	t     testing.TB
+	dir   string
 	local *localcluster.Cluster
 	nodes []*Node
 	log   logTail
@@ -33,12 +36,16 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 	if err != nil {
 		t.Fatalf("weirtest: %v", err)
 	}
-	c := &Cluster{t: t}
-	o.Dir = t.TempDir()
+	// The path of t.TempDir holds the test's name, and a comma there would split log.dirs.
+	o.Dir, err = os.MkdirTemp("", "weirtest")
+	if err != nil {
+		t.Fatalf("weirtest: %v", err)
+	}
+	c := &Cluster{t: t, dir: o.Dir}
 	o.Log = c.log.writer
 	o.Warn = func(message string) { t.Logf("weirtest: %s", message) }
 	c.local = localcluster.New(localcluster.Options(*o))
-	t.Cleanup(c.close) // runs before the directory is removed
+	t.Cleanup(c.close)
 	if err := c.local.Start(context.Background()); err != nil {
 		t.Fatalf("weirtest: %v", err)
 	}
@@ -79,7 +86,7 @@ func (c *Cluster) Node(id int32) *Node {
 func (c *Cluster) close() {
 	failed := c.t.Failed()
 	log := c.log.String() // without the noise of the shutdown
-	if err := c.local.Close(); err != nil {
+	if err := errors.Join(c.local.Close(), os.RemoveAll(c.dir)); err != nil {
 		c.t.Errorf("weirtest: %v", err)
 		failed, log = true, c.log.String()
 	}

@@ -174,8 +174,9 @@ func TestOnlyStopLeavesCleanData(t *testing.T) {
 	t.Parallel()
 	for want, end := range map[int]func(*weirtest.Node){1: (*weirtest.Node).Stop, 0: (*weirtest.Node).Kill} {
 		runFake(t, func(f testing.TB) {
-			end(weirtest.Start(f).Node(1))
-			markers, err := filepath.Glob(filepath.Join(f.(*fakeTest).dir, "*", ".kafka_cleanshutdown"))
+			c := weirtest.Start(f)
+			end(c.Node(1))
+			markers, err := filepath.Glob(filepath.Join(c.Dir(), "*", ".kafka_cleanshutdown"))
 			if err != nil || len(markers) != want {
 				t.Errorf("found the markers %q, want %d: %v", markers, want, err)
 			}

@@ -2,7 +2,6 @@ package weirtest_test
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ type fakeTest struct {
 	testing.TB
 	cleanups []func()
 	output   strings.Builder
-	dir      string // the last from TempDir
 	failed   bool
 	isolated bool // inside runFake
 }
@@ -53,17 +51,6 @@ func (f *fakeTest) Fatalf(format string, args ...any) {
 	}
 	f.Errorf(format, args...)
 	runtime.Goexit()
-}
-
-func (f *fakeTest) TempDir() string {
-	dir := f.TB.TempDir()
-	f.dir = dir
-	f.Cleanup(func() {
-		if err := os.RemoveAll(dir); err != nil {
-			f.Errorf("%v", err)
-		}
-	})
-	return dir
 }
 
 func (f *fakeTest) wantPassed(t *testing.T) {

@@ -46,6 +46,9 @@ func (c *Cluster) Nodes() []*Node { return c.nodes }
 
 // Start returns when every node serves clients and knows all nodes and topics. Call Close even if it fails.
 func (c *Cluster) Start(ctx context.Context) error {
+	if strings.Contains(c.options.Dir, ",") {
+		return fmt.Errorf("the directory %q has a comma in its path, which log.dirs cannot hold", c.options.Dir)
+	}
 	var voters []string
 	for id := 1; id <= c.options.Nodes; id++ {
 		n := &Node{cluster: c, id: int32(id), dir: filepath.Join(c.options.Dir, "node-"+strconv.Itoa(id))}
