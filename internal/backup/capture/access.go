@@ -2,6 +2,7 @@ package capture
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -9,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/backup"
-	"weir/internal/config"
 	"weir/internal/mirror/source"
 )
 
@@ -46,38 +46,40 @@ func (r *run) readACLs(ctx context.Context) {
 	r.checkHiddenTopics(ctx, res.Resources)
 }
 
-// checkHiddenTopics asks for one name for each ACL's pattern, because a listing hides topics without an error.
+// checkHiddenTopics asks for topics by name, because a listing hides them without an error.
 func (r *run) checkHiddenTopics(ctx context.Context, resources []kmsg.DescribeACLsResponseResource) {
-	const unusedName = "any-other-topic"
-	patterns := map[string]string{unusedName: "*"}
-	for _, prefix := range r.TopicPrefixes {
-		for name, shown := range map[string]string{prefix: prefix, prefix + unusedName: prefix + "*"} {
-			if r.selects(name) && config.InvalidTopicName(name) == "" && r.topics[name] == nil {
-				patterns[name] = shown
-			}
-		}
-	}
+	var literals, prefixes []string
 	for _, resource := range resources {
-		switch name := resource.ResourceName; {
+		switch {
 		case resource.ResourceType != kmsg.ACLResourceTypeTopic:
 		case resource.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed:
-			patterns[name+unusedName] = name + "*"
-		case r.selects(name) && config.InvalidTopicName(name) == "" && r.topics[name] == nil:
-			patterns[name] = name
+			prefixes = append(prefixes, resource.ResourceName)
+		default:
+			literals = append(literals, resource.ResourceName)
 		}
 	}
+	patterns, err := chooseProbes(r.Options, slices.Collect(maps.Keys(r.topics)), literals, prefixes)
+	if err != nil {
+		r.abort(fmt.Errorf("checking whether ACLs hide topics: %w", err))
+		return
+	}
+	maps.DeleteFunc(patterns, func(name, _ string) bool { return r.topics[name] != nil })
 	res, ok := callAny[*kmsg.MetadataResponse](ctx, r, source.NewMetadataRequest(slices.Sorted(maps.Keys(patterns))))
 	if !ok {
 		return
 	}
+	hidden := map[string]bool{}
 	for _, row := range res.Topics {
 		if row.ErrorCode != kerr.TopicAuthorizationFailed.Code {
 			continue
 		}
 		name := textOf(row.Topic)
 		r.mayHideTopics = true
-		r.omissions.add("Any topics that this client may not describe are left out", patterns[name])
+		hidden[patterns[name]] = true
 		r.lacksTopics = r.lacksTopics || r.selects(name)
+	}
+	for _, pattern := range slices.Sorted(maps.Keys(hidden)) {
+		r.omissions.add("Any topics that this client may not describe are left out", pattern)
 	}
 }
 

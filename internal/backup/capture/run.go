@@ -43,8 +43,6 @@ type Options struct {
 
 	// Topics selects topics, or all if it is nil. Exclude and Recopy match none if they are nil.
 	Topics, Exclude, Recopy *regexp.Regexp
-	// TopicPrefixes are the literal beginnings of the patterns in Topics. The run checks its rights to them.
-	TopicPrefixes []string
 	// BytesPerSecond limits the fetches, unless it is 0.
 	BytesPerSecond int64
 	// Keep is how long points are kept, and about how long new ones may repeat removed records. 0 means for ever.
@@ -216,11 +214,11 @@ func (r *run) catchUp(ctx context.Context) {
 	}
 }
 
-func (r *run) selects(name string) bool {
-	if mirror.IsInternal(name) || matches(r.Exclude, name) {
+func (o *Options) selects(name string) bool {
+	if mirror.IsInternal(name) || matches(o.Exclude, name) {
 		return false
 	}
-	return r.Topics == nil || r.Topics.MatchString(name) || name == config.RegistryTopic
+	return o.Topics == nil || o.Topics.MatchString(name) || name == config.RegistryTopic
 }
 
 func matches(re *regexp.Regexp, name string) bool { return re != nil && re.MatchString(name) }

@@ -201,7 +201,7 @@ func (s *session) buildOptions(c *source.Client) capture.Options {
 	return capture.Options{
 		Client: c, Repository: s.repository, Clock: clock.System{},
 		Topics: s.o.Topics.union, Exclude: s.o.Exclude.union, Recopy: s.o.Recopy.union,
-		TopicPrefixes: s.o.Topics.prefixes, BytesPerSecond: s.o.BytesPerSecond, Keep: s.o.Retention.Keep,
+		BytesPerSecond: s.o.BytesPerSecond, Keep: s.o.Retention.Keep,
 	}
 }
 

@@ -15,8 +15,6 @@ type Patterns struct {
 	texts []string
 	each  []*regexp.Regexp
 	union *regexp.Regexp
-	// prefixes are the literal beginnings of the patterns.
-	prefixes []string
 }
 
 // CompilePatterns takes regular expressions for whole names.
@@ -31,8 +29,6 @@ func CompilePatterns(texts []string) (p Patterns, err error) {
 			return p, err
 		}
 		p.each = append(p.each, re)
-		prefix, _ := regexp.MustCompile(text).LiteralPrefix() // without the anchors, which hide it
-		p.prefixes = append(p.prefixes, prefix)
 	}
 	p.union, err = pattern.Compile("(?:" + strings.Join(texts, ")|(?:") + ")")
 	return p, err

@@ -102,7 +102,10 @@ func hideTopics(o operator) {
 	o.backUp(1, "--topics orders,us.*", lacks)
 	o.backUp(0, "--topics orders")
 	o.backUp(0, "--topics ord.*")
-	o.backUp(0, "--exclude-topics [^o].*")
+	o.backUp(1, "--topics orders --topics pay-[0-9]+", lacks)
+	o.backUp(1, "--topics orders --topics .*-events", lacks)
+	o.backUp(1, "--exclude-topics [^o].*", lacks) // "other" would be hidden
+	o.backUp(0, "--topics ord.*,us.* --exclude-topics u.*")
 }
 
 func writeIntoLogDirectory(o operator) {
