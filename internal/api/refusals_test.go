@@ -52,11 +52,12 @@ func TestNoticesShowOnlyWhatTheClientMayDescribe(t *testing.T) {
 	}
 	notice.Report(logger, notice.GroupCommitRefused, "g", "topic", hiddenName)
 	r.grants.allow("ann", "DESCRIBE_CONFIGS CLUSTER", "DESCRIBE GROUP g")
-	got := r.callAs("ann", kmsg.DescribeConfigs.Request()).VisibleNotices(journal)
+	got := r.callAs("ann", kmsg.DescribeConfigs.Request()).VisibleNotices(journal.Notices())
 	if len(got) != 1 || got[0].Subject != "g" || len(got[0].Details) != 0 {
 		t.Errorf("ann sees %+v", got)
 	}
-	if got, all := r.callAs("root", kmsg.DescribeConfigs.Request()).VisibleNotices(journal), journal.Notices(); len(got) != len(all) {
+	root := r.callAs("root", kmsg.DescribeConfigs.Request())
+	if got, all := root.VisibleNotices(journal.Notices()), journal.Notices(); len(got) != len(all) {
 		t.Errorf("root sees %d of %d", len(got), len(all))
 	}
 }

@@ -80,8 +80,7 @@ func reportEntry(key, doc, value string) config.Entry {
 }
 
 // VisibleNotices leaves out what the client may not describe. Notices about clients and listeners need DESCRIBE on the cluster.
-func (c *Call) VisibleNotices(journal *notice.Journal) []notice.Notice {
-	all := journal.Notices()
+func (c *Call) VisibleNotices(all []notice.Notice) []notice.Notice {
 	if c.authorizer == nil {
 		return all
 	}

@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/base/clock"
+	"weir/internal/base/notice"
 	"weir/internal/config/inforce"
 )
 
@@ -18,7 +19,7 @@ func (b *Broker) readControllerSettings(ctx context.Context, id int32) (inforce.
 }
 
 // collectControllerSettings returns the settings of the dedicated controllers that respond.
-func (b *Broker) collectControllerSettings(ctx context.Context, _ *api.Call) (any, error) {
+func (b *Broker) collectControllerSettings(ctx context.Context, c *api.Call) (any, error) {
 	set, _ := b.metalog.Voters()
 	voters := set.Voters()
 	nodes := make([]inforce.Node, len(voters))
@@ -31,7 +32,17 @@ func (b *Broker) collectControllerSettings(ctx context.Context, _ *api.Call) (an
 			nodes[i] = n
 		}
 	})
+	for i := range nodes {
+		nodes[i].Notices = c.VisibleNotices(nodes[i].Notices)
+	}
 	return slices.DeleteFunc(nodes, func(n inforce.Node) bool { return !n.Controller }), nil
+}
+
+// reportTLSNotices is what a dedicated controller tells the brokers, because administrators often cannot reach it.
+func (b *Broker) reportTLSNotices(_ context.Context, c *api.Call) (any, error) {
+	return slices.DeleteFunc(c.VisibleNotices(b.notices.Notices()), func(n notice.Notice) bool {
+		return n.Kind != notice.CertificateExpiring && n.Kind != notice.TLSReloadFailed
+	}), nil
 }
 
 func (b *Broker) registeredListeners() inforce.Listeners {

@@ -53,7 +53,9 @@ func (b *Broker) reports() []api.Report {
 		report(limit.ReportKey, "The limits that clients have filled on this broker.", b.limits.Pressures),
 		{
 			Key: notice.ReportKey, Doc: "What has recently held up clients or removed data on this broker.",
-			Broker: func(_ context.Context, c *api.Call) (any, error) { return c.VisibleNotices(b.notices), nil },
+			Broker: func(_ context.Context, c *api.Call) (any, error) {
+				return c.VisibleNotices(b.notices.Notices()), nil
+			},
 		},
 		{
 			Key: footprint.ReportKey, Doc: "The memory that topics take, and who created them.",
@@ -137,7 +139,8 @@ func (b *Broker) controllerReports() []api.Report {
 		b.connectionReport(false),
 	}
 	if !b.o.Node.Broker {
-		return append(table, b.loginsReport())
+		const doc = "What is wrong with this controller's TLS files."
+		return append(table, b.loginsReport(), api.Report{Key: notice.ReportKey, Doc: doc, Broker: b.reportTLSNotices})
 	}
 	for _, r := range b.reports() {
 		if r.Key == salvage.ReportKey || r.Key == salvage.DamageKey {

@@ -468,3 +468,18 @@ func TestRefusedDecompressedRecordNamesItsLimit(t *testing.T) {
 		t.Errorf("after the limit was raised: %+v", found)
 	}
 }
+
+func TestCertificateThatEndsFirstIsReported(t *testing.T) {
+	c := healthy()
+	report := func(left time.Duration, ageMs int64) []notice.Notice {
+		details := map[string]string{expiryKey: strconv.FormatInt(c.Now.Add(left).UnixMilli(), 10)}
+		return []notice.Notice{{Kind: notice.CertificateExpiring, Subject: "C", AgeMs: ageMs, Details: details}}
+	}
+	c.addNotices(1, report(48*time.Hour, 10))
+	c.mergeNotices(9, true, report(time.Hour, 900))
+	c.addNotices(2, report(48*time.Hour, 0))
+	found := Check(c)
+	if len(found) != 1 || found[0].Severity != Risk || !strings.Contains(found[0].Why, "controller 9 saw it") {
+		t.Errorf("got %+v", found)
+	}
+}

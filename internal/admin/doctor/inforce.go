@@ -81,6 +81,9 @@ func (r *reader) readBrokerSettings(ctx context.Context, id int32) error {
 		}
 	}
 	r.NodeSettings = append(r.NodeSettings, controllers...)
+	for _, controller := range controllers {
+		r.mergeNotices(controller.ID, true, controller.Notices)
+	}
 	return nil
 }
 

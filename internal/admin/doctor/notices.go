@@ -19,11 +19,16 @@ const recent = 10 * time.Minute
 // Notice is what the brokers together remember of one kind of event for one subject. The details are those of the last event.
 type Notice struct {
 	notice.Notice
-	Broker int32 // where it last happened
+	Broker       int32 // where it last happened
+	AtController bool  // that node is a dedicated controller
 }
 
 // addNotices merges a broker's report with those of the others.
 func (c *Cluster) addNotices(broker int32, report []notice.Notice) {
+	c.mergeNotices(broker, false, report)
+}
+
+func (c *Cluster) mergeNotices(node int32, atController bool, report []notice.Notice) {
 	if c.Notices == nil {
 		c.Notices = map[notice.Kind]map[string]Notice{}
 	}
@@ -33,12 +38,22 @@ func (c *Cluster) addNotices(broker int32, report []notice.Notice) {
 		}
 		merged, known := c.Notices[n.Kind][n.Subject]
 		total := merged.Count + n.Count
-		if !known || n.AgeMs < merged.AgeMs {
-			merged = Notice{n, broker}
+		if next := (Notice{n, node, atController}); !known || next.supersedes(merged) {
+			merged = next
 		}
 		merged.Count = total
 		c.Notices[n.Kind][n.Subject] = merged
 	}
+}
+
+// supersedes prefers the later event, but of certificates the one that ends first.
+func (n Notice) supersedes(other Notice) bool {
+	ends, _ := n.expiry()
+	otherEnds, _ := other.expiry()
+	if n.Kind == notice.CertificateExpiring && !ends.Equal(otherEnds) {
+		return ends.Before(otherEnds)
+	}
+	return n.AgeMs < other.AgeMs
 }
 
 func (n Notice) isRecent() bool { return n.AgeMs < recent.Milliseconds() }
@@ -52,7 +67,11 @@ func (n Notice) expiry() (time.Time, bool) {
 const expiryKey = "expires_at_ms"
 
 func (n Notice) evidence(counted bool) string {
-	text := fmt.Sprintf("broker %d saw it %s ago", n.Broker, span(n.AgeMs))
+	role := "broker"
+	if n.AtController {
+		role = "controller"
+	}
+	text := fmt.Sprintf("%s %d saw it %s ago", role, n.Broker, span(n.AgeMs))
 	if counted && n.Count > 1 {
 		text += fmt.Sprintf(", the last of %d times", n.Count)
 	}

@@ -2,17 +2,19 @@ package peers
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/notice"
 	"weir/internal/config/inforce"
 	"weir/internal/network/peer"
 )
 
-// ReadControllerSettings asks a controller for the settings that concern other nodes too.
+// ReadControllerSettings asks a controller for the settings that concern other nodes too, and for its notices.
 func (d *Dialer) ReadControllerSettings(ctx context.Context, id int32, addresses []string) (inforce.Node, error) {
 	const timeout = 2 * time.Second
 	ctx, cancel := clock.WithTimeout(ctx, d.o.Clock, timeout)
@@ -23,9 +25,21 @@ func (d *Dialer) ReadControllerSettings(ctx context.Context, id int32, addresses
 		Security:  d.controllers.Security, Failures: d.controllers.Failures,
 	})
 	defer c.Close()
-	res, err := c.Do(ctx, inforce.NewRequest(id))
+	req := inforce.NewRequest(id)
+	req.Resources[0].ConfigNames = append(req.Resources[0].ConfigNames, notice.ReportKey)
+	res, err := c.Do(ctx, req)
 	if err != nil {
 		return inforce.Node{}, err
 	}
-	return inforce.Read(id, res.(*kmsg.DescribeConfigsResponse))
+	described := res.(*kmsg.DescribeConfigsResponse)
+	n, err := inforce.Read(id, described)
+	if err != nil {
+		return n, err
+	}
+	for _, entry := range described.Resources[0].Configs {
+		if entry.Name == notice.ReportKey && entry.Value != nil {
+			err = json.Unmarshal([]byte(*entry.Value), &n.Notices)
+		}
+	}
+	return n, err
 }

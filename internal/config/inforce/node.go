@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
+	"weir/internal/base/notice"
 	"weir/internal/config"
 )
 
@@ -43,6 +44,8 @@ type Node struct {
 	Controller bool                         `json:"controller"`
 	Weir       bool                         `json:"weir"`
 	Values     map[Source]map[string]string `json:"values"`
+	// Notices say why a dedicated controller's TLS files are not in force, or soon will not be.
+	Notices []notice.Notice `json:"notices,omitempty"`
 }
 
 // Setting is a value with its origin.

@@ -153,6 +153,29 @@ func (b *bundled) readServedCertificate(host string) []byte {
 	return conn.ConnectionState().PeerCertificates[0].Raw
 }
 
+func TestDoctorSeesADedicatedControllersCertificate(t *testing.T) {
+	t.Parallel()
+	const broker, controller = "127.0.0.1", "127.0.0.2"
+	b := newBundled(t, broker, "--controllers", controller)
+	b.run("cluster", "renew", controller, "--valid-for", "2h")
+	b.install(broker, controller)
+	b.start(broker, controller)
+	b.await(1, 1)
+	finding := regexp.MustCompile(`(?s)expires soon.*controller\s+\d+\s+saw`)
+	if output, _ := b.try("doctor"); !finding.MatchString(output) {
+		t.Fatalf("the doctor says:\n%s", output)
+	}
+	b.run("cluster", "renew", controller)
+	b.install(controller)
+	testnode.Until(t, testnode.Patience, "the end of the finding", func() error {
+		output, err := b.try("doctor")
+		if strings.Contains(output, "certificate") {
+			return errors.New(output)
+		}
+		return err
+	})
+}
+
 func TestBundledClusterGrowsRenewsAndReplaces(t *testing.T) {
 	t.Parallel()
 	first := []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}
