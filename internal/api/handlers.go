@@ -57,6 +57,8 @@ type Node struct {
 	IsRegistryEmpty func(context.Context) (bool, error)
 	// Voters, see DescribeConfigs.
 	Voters func() []int32
+	// NodeUsers, see AlterUserScramCredentials.
+	NodeUsers map[int8][]string
 	// AccessLog may be nil.
 	AccessLog *accesslog.Log
 	// Quotas may be nil.

@@ -11,7 +11,7 @@ func (n *Node) security(c Controller) []Handler {
 		&AlterACLs{*n.forwardChange(kmsg.CreateACLs, c)},
 		&AlterACLs{*n.forwardChange(kmsg.DeleteACLs, c)},
 		&DescribeUserScramCredentials{Images: n.Images},
-		n.forwardChange(kmsg.AlterUserSCRAMCredentials, c),
+		&AlterUserScramCredentials{*n.forwardChange(kmsg.AlterUserSCRAMCredentials, c), n.NodeUsers},
 		&DescribeDelegationToken{Images: n.Images, Secret: n.TokenSecret},
 		&AlterDelegationTokens{*n.forwardChange(kmsg.CreateDelegationToken, c)},
 		&AlterDelegationTokens{*n.forwardChange(kmsg.RenewDelegationToken, c)},

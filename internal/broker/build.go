@@ -153,7 +153,7 @@ func (b *Broker) openNetwork() error {
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
 		Changes: b.adminLog(), Quotas: b.quotas, Cores: b.o.Cores, ControllerReports: b.controllerReports(),
-		Voters: b.listVoters, AccessLog: b.accessLog,
+		Voters: b.listVoters, AccessLog: b.accessLog, NodeUsers: b.peers.ListScramUsers(),
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer

@@ -117,7 +117,7 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), BrokerHere: n.Broker,
 		Supported: b.served(), Bootstrap: bootstrap, BootstrapSource: "the formatted directory", BootstrapLost: lost,
 		Tokens: controller.TokenOptions{Random: rand.Reader, Limit: b.state.tokens.Limit}, Raise: statetopics.Raised(s),
-		PartitionLimit: b.state.partitions.Limit, NodeUsers: b.security.PeerUsers(),
+		PartitionLimit: b.state.partitions.Limit,
 	}, s))), nil
 }
 

@@ -13,6 +13,8 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
+	"weir/internal/security/login"
+	"weir/internal/security/sasl/scram"
 	"weir/internal/security/tlsconfig"
 )
 
@@ -42,6 +44,19 @@ func (d *Dialer) Controllers() Listener { return d.controllers }
 
 // Brokers returns how this node connects to the inter-broker listener.
 func (d *Dialer) Brokers() Listener { return d.brokers }
+
+// ListScramUsers returns the users of this node's logins, by SCRAM mechanism.
+func (d *Dialer) ListScramUsers() map[int8][]string {
+	numbers := map[string]int8{scram.SHA256: image.ScramSHA256, scram.SHA512: image.ScramSHA512}
+	users := map[int8][]string{}
+	for _, l := range []Listener{d.controllers, d.brokers} {
+		if as, ok := l.Security.SASL.(login.ScramLogin); ok {
+			mechanism := numbers[as.Name()]
+			users[mechanism] = append(users[mechanism], as.User)
+		}
+	}
+	return users
+}
 
 // LoadCredentials loads the keys and logins for the listeners of other nodes.
 func (d *Dialer) LoadCredentials() (err error) {
@@ -79,11 +94,11 @@ func (d *Dialer) securityFor(l config.Listener, mechanismKey string) (peer.Secur
 		s.TLS = func(host string) *tls.Config { return tlsconfig.ForHost(current(), host) }
 	}
 	if l.SASL() {
-		login, err := d.o.Logins.PeerLogin(l.Name, d.o.Static.String(mechanismKey))
+		mechanism, err := d.o.Logins.PeerLogin(l.Name, d.o.Static.String(mechanismKey))
 		if err != nil {
 			return peer.Security{}, fmt.Errorf("%s: %w", mechanismKey, err)
 		}
-		s.SASL = login
+		s.SASL = mechanism
 	}
 	return s, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 )
 
@@ -64,7 +65,15 @@ func (c *credentials) revokeMissingUsers() {
 	}
 }
 
-// revokeEndedTokens is called every second, because a token also ends without any record.
+// WatchTokens ends the logins of ended tokens until ctx ends. It polls, because a token also ends without any record.
+func (sec *Security) WatchTokens(ctx context.Context) error {
+	for ctx.Err() == nil {
+		clock.Sleep(ctx, sec.o.Clock, time.Second)
+		sec.logins.credentials.revokeEndedTokens(sec.o.Clock.Now())
+	}
+	return nil
+}
+
 func (c *credentials) revokeEndedTokens(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

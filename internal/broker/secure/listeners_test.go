@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/config"
+	"weir/internal/metadata/image"
 	"weir/internal/network"
 	"weir/internal/security/sasl"
 	"weir/internal/security/tlsconfig"
@@ -35,6 +36,33 @@ func TestMechanismsArePolledUntilTheirListenerCloses(t *testing.T) {
 				t.Errorf("%d polls, want 1", len(m.polls))
 			}
 			sec.forget("A")
+		}
+	})
+}
+
+type hangingMechanism struct{ sasl.Mechanism }
+
+func (hangingMechanism) Poll(ctx context.Context) { <-ctx.Done() }
+
+func TestTokensAreRevokedWhileAReloadHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clock.NewManual(time.Now())
+		sec := New(Options{Clock: c, TLSLogger: slog.New(slog.DiscardHandler)})
+		sec.open.set(openListener{security: network.Security{Mechanisms: []sasl.Mechanism{hangingMechanism{}}}})
+		store := &sec.logins.credentials
+		store.applied = image.New()
+		go sec.WatchFiles(t.Context())
+		go sec.WatchTokens(t.Context())
+		for round := range 3 {
+			synctest.Wait()
+			store.mu.Lock()
+			grant := store.tokens.open("removed")
+			store.mu.Unlock()
+			c.Advance(tlsconfig.PollInterval)
+			synctest.Wait()
+			if grant.Err() == nil {
+				t.Errorf("the token outlives round %d", round)
+			}
 		}
 	})
 }

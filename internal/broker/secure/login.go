@@ -20,7 +20,6 @@ import (
 type logins struct {
 	credentials credentials
 	replays     login.Replays
-	peerUsers   sync.Map // its keys are names
 
 	prepare sync.Once
 	saltKey []byte
@@ -73,18 +72,7 @@ func (sec *Security) PeerLogin(listener, mechanism string) (kgosasl.Mechanism, e
 	if err != nil {
 		return nil, fmt.Errorf("login at listener %s of other nodes: %w", listener, err)
 	}
-	if scramLogin, ok := m.(login.ScramLogin); ok {
-		sec.logins.peerUsers.Store(scramLogin.User, true)
-	}
 	return m, nil
-}
-
-// PeerUsers returns the SCRAM users of the logins that PeerLogin has made.
-func (sec *Security) PeerUsers() (users []string) {
-	for user := range sec.logins.peerUsers.Range {
-		users = append(users, user.(string))
-	}
-	return users
 }
 
 func (sec *Security) loginEnvironment(listener string) login.Environment {

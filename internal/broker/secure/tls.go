@@ -60,7 +60,6 @@ func (sec *Security) forget(listener string) {
 func (sec *Security) WatchFiles(ctx context.Context) error {
 	for ctx.Err() == nil {
 		clock.Sleep(ctx, sec.o.Clock, tlsconfig.PollInterval)
-		sec.logins.credentials.revokeEndedTokens(sec.o.Clock.Now())
 		sec.pollLogins(ctx)
 		for _, source := range sec.tls.all() {
 			source.Poll()

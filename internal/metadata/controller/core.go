@@ -74,8 +74,6 @@ type Options struct {
 
 	Balancer BalancerOptions
 	Tokens   TokenOptions
-	// NodeUsers are the SCRAM users as whom this node logs in to others.
-	NodeUsers []string
 
 	// PartitionLimit counts the requests that are refused for lack of memory. It may be nil.
 	PartitionLimit *limit.Limit

@@ -4,7 +4,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/sha512"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -60,7 +59,7 @@ func (c *Core) AlterUserScramCredentials(s Step, req *kmsg.AlterUserSCRAMCredent
 		}
 	}
 	for _, d := range req.Deletions {
-		add(d.Name, c.deleteScram(s.Image, d))
+		add(d.Name, deleteScram(s.Image, d))
 	}
 	for _, u := range req.Upsertions {
 		add(u.Name, upsertScram(s.Image, u))
@@ -114,7 +113,7 @@ func checkScramTarget(img *image.Image, user string, mechanism int8) *Error {
 	return nil
 }
 
-func (c *Core) deleteScram(img *image.Image, d kmsg.AlterUserSCRAMCredentialsRequestDeletion) scramChange {
+func deleteScram(img *image.Image, d kmsg.AlterUserSCRAMCredentialsRequestDeletion) scramChange {
 	if err := checkScramTarget(img, d.Name, d.Mechanism); err != nil {
 		return scramChange{err: err}
 	}
@@ -122,11 +121,6 @@ func (c *Core) deleteScram(img *image.Image, d kmsg.AlterUserSCRAMCredentialsReq
 		return scramChange{err: refuse(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")}
 	}
 	_, hasOther := img.ScramCredential(d.Name, image.ScramSHA256+image.ScramSHA512-d.Mechanism)
-	if !hasOther && slices.Contains(c.o.NodeUsers, d.Name) {
-		// The nodes would close their connections to each other, and nobody could create the user again.
-		return scramChange{err: refuse(kerr.PolicyViolation,
-			"The nodes log in to each other as this user. Give them another one first, and restart them.")}
-	}
 	removal := &records.RemoveUserScramCredentialRecord{Name: d.Name, Mechanism: d.Mechanism}
 	return scramChange{record: removal, deletesUser: !hasOther}
 }
