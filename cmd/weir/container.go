@@ -16,6 +16,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/container"
+	"weir/internal/metadata/format"
 	"weir/internal/zookeeper/bootstrap"
 )
 
@@ -129,7 +130,7 @@ func isZooKeeperService(fsys vfs.FS, logger *slog.Logger) bool {
 		reason = "KAFKA_* variables describe a Kafka node"
 	case err == nil:
 		reason = config.ImageFile + " describes a Kafka node"
-	case container.Volumes{FS: fsys}.IsFormatted(config.ImageLogDir):
+	case format.IsFormatted(fsys, config.ImageLogDir):
 		reason = config.ImageLogDir + " holds a Kafka node's data"
 	default:
 		return true

@@ -16,7 +16,6 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/config"
-	"weir/internal/container"
 	"weir/internal/metadata/format"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
@@ -87,7 +86,7 @@ func planFormat(fsys vfs.FS, static *config.Static, node *config.Node, clusterID
 		}
 	}
 	for _, dir := range all {
-		if err := container.CheckEmpty(fsys, dir); err != nil {
+		if err := format.CheckEmpty(fsys, dir); err != nil {
 			return nil, err
 		}
 	}

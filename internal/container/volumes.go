@@ -11,7 +11,6 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/format"
-	"weir/internal/storage/checkpoint"
 )
 
 // Volumes chooses the data directory of a container whose variables name none.
@@ -81,7 +80,7 @@ func (v Volumes) ZooKeeperDir() (string, error) {
 func (v Volumes) choose(variable string, all []location) (string, error) {
 	var withData []string
 	for _, l := range all {
-		hasData := l.guarded && v.IsFormatted(l.dir) || (l == all[0] || v.isVolume(l)) && v.hasData(l.dir)
+		hasData := l.guarded && format.IsFormatted(v.FS, l.dir) || (l == all[0] || v.isVolume(l)) && v.hasData(l.dir)
 		if hasData && !slices.Contains(withData, l.dir) {
 			withData = append(withData, l.dir)
 		}
@@ -133,7 +132,9 @@ func (v Volumes) warnOfUnwritable(all []location, used string) {
 }
 
 // hasData also counts a directory that has lost its meta.properties, so that the start reports that.
-func (v Volumes) hasData(dir string) bool { return v.IsFormatted(dir) || CheckEmpty(v.FS, dir) != nil }
+func (v Volumes) hasData(dir string) bool {
+	return format.IsFormatted(v.FS, dir) || format.CheckEmpty(v.FS, dir) != nil
+}
 
 func (v Volumes) isOnVolume(all []location, dir string) bool {
 	return slices.ContainsFunc(all, func(l location) bool { return l.dir == dir && v.isVolume(l) })
@@ -147,33 +148,6 @@ func (v Volumes) isVolume(l location) bool {
 		}
 	}
 	return false
-}
-
-// IsFormatted reports whether a Kafka node, a restore or ZooKeeper has stored data in dir.
-func (v Volumes) IsFormatted(dir string) bool {
-	names := []string{checkpoint.MetaFile, format.RestoringFile, "version-2"}
-	return slices.ContainsFunc(names, func(name string) bool {
-		_, err := v.FS.Stat(path.Join(dir, name))
-		return err == nil
-	})
-}
-
-// CheckEmpty refuses a directory that may hold logs.
-func CheckEmpty(fsys vfs.FS, dir string) error {
-	entries, err := fsys.ReadDir(dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := format.CheckRestore(fsys, dir); err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if !e.Type().IsRegular() && e.Name() != "lost+found" && e.Name() != ".snapshot" && !format.IsLeftover(fsys, dir, e.Name()) {
-			return fmt.Errorf("%s has no %s but contains %q, so it is not formatted; restore that file or use an empty directory",
-				dir, checkpoint.MetaFile, e.Name())
-		}
-	}
-	return nil
 }
 
 // checkWritable checks dir, or the parent in which it would be created.

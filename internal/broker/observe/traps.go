@@ -22,11 +22,9 @@ func WarnOfSettings(s *config.Static, n *config.Node, logger *slog.Logger) {
 			}
 		}
 	}
-	_, hasDirs := s.Raw("log.dirs")
-	_, hasDir := s.Raw("log.dir")
 	inCluster := !n.Broker || !n.Controller || max(len(n.QuorumVoters), len(n.QuorumBootstrap)) > 1
 	usesLogDirs := n.Broker && len(n.LogDirs) > 0 || slices.Contains(n.LogDirs, n.MetadataDir)
-	if inCluster && !hasDirs && !hasDir && usesLogDirs {
+	if inCluster && !s.HasLogDir() && usesLogDirs {
 		logger.Warn("log.dirs is not set, so the data is in /tmp", "hint", "many systems clean /tmp at a reboot")
 	}
 	if message, request := s.Int("message.max.bytes"), s.Int("socket.request.max.bytes"); n.Broker && message > request {

@@ -13,10 +13,8 @@ import (
 // RefuseDefaultDir returns a Refusal if a format would put data in /tmp, where nobody has asked for it.
 // A directory that is formatted already stays in use.
 func RefuseDefaultDir(fsys vfs.FS, s *config.Static, n *config.Node) error {
-	_, hasDirs := s.Raw("log.dirs")
-	_, hasDir := s.Raw("log.dir")
 	holdsData := n.Broker || slices.Contains(n.LogDirs, n.MetadataDir)
-	if hasDirs || hasDir || !holdsData {
+	if s.HasLogDir() || !holdsData {
 		return nil
 	}
 	dir := n.LogDirs[0]

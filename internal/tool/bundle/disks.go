@@ -14,7 +14,6 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/container"
 	"weir/internal/metadata/format"
 	"weir/internal/storage/checkpoint"
 )
@@ -85,7 +84,7 @@ func readDisks(e *cli.Env, settingsPath string, owner identity) (disks, error) {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			d.empty = append(d.empty, dir)
-			err = container.CheckEmpty(vfs.OS(), dir)
+			err = format.CheckEmpty(vfs.OS(), dir)
 		case err == nil && found != owner:
 			err = fmt.Errorf("%s holds the data of %s, and not of %s", dir, found, owner)
 		}
