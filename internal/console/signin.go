@@ -237,7 +237,7 @@ func checkLogin(ctx context.Context, access *web.Access) (name string, groups []
 		return "", nil, err
 	}
 	defer c.Close()
-	req := web.NewLoginRequest()
+	req := client.BrokersRequest()
 	cluster, err := client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, req)
 	if err != nil {
 		return "", nil, err

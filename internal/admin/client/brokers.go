@@ -28,7 +28,7 @@ func (c *Client) sendToBroker(ctx context.Context, id int32, req kmsg.Request) (
 	if isLeaderRead(req) {
 		return broker.Request(ctx, req)
 	}
-	cluster, err := Library(c).RequestCachedMetadata(ctx, brokersRequest(), time.Hour)
+	cluster, err := Library(c).RequestCachedMetadata(ctx, BrokersRequest(), time.Hour)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,8 @@ func isLeaderRead(req kmsg.Request) bool {
 	return false
 }
 
-func brokersRequest() *kmsg.MetadataRequest {
+// BrokersRequest returns a request for the brokers and no topics. It needs a login but no right.
+func BrokersRequest() *kmsg.MetadataRequest {
 	return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}} // null would mean all
 }
 
@@ -66,7 +67,7 @@ func (c *Client) sendToCoordinators(ctx context.Context, topic string, newReques
 	if !hidden {
 		c.noteTopic(topic)
 	}
-	cluster, err := brokersRequest().RequestWith(ctx, Library(c))
+	cluster, err := BrokersRequest().RequestWith(ctx, Library(c))
 	if err != nil {
 		return []kgo.ResponseShard{{Err: err}}
 	}

@@ -46,7 +46,8 @@ func (v *clusterView) addresses() []string {
 	if len(v.library.DiscoveredBrokers()) == 0 { // the library would send a request
 		return all
 	}
-	if cached, err := v.library.RequestCachedMetadata(v.library.Context(), brokersRequest(), time.Hour); err == nil {
+	cached, err := v.library.RequestCachedMetadata(v.library.Context(), BrokersRequest(), time.Hour)
+	if err == nil {
 		all = append(all, dropout.LiveBrokers(cached)...)
 	}
 	return all

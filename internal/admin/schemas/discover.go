@@ -72,8 +72,8 @@ func exposesLogin(address, protocol, mechanism string) bool {
 }
 
 func findURLs(ctx context.Context, c *client.Client) (urls, servers []string, err error) {
-	noTopics := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-	cluster, err := client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, noTopics)
+	req := client.BrokersRequest()
+	cluster, err := client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, req)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -75,7 +75,8 @@ func (p *loginPoll) ask(ctx context.Context, width int) error {
 	}
 	var isAccepted bool
 	var refusal, failure error
-	for start(max(1, min(width, len(known)))); running > 0; {
+	start(max(1, min(width, len(known))))
+	for running > 0 {
 		select {
 		case r := <-replies:
 			running--
@@ -130,18 +131,11 @@ func (a Access) logIn(ctx context.Context, address string) ([]string, error) {
 		return nil, err
 	}
 	defer c.Close()
-	resp, err := NewLoginRequest().RequestWith(ctx, client.Library(c).SeedBrokers()[0])
+	resp, err := client.BrokersRequest().RequestWith(ctx, client.Library(c).SeedBrokers()[0])
 	if err != nil {
 		return nil, err
 	}
 	return ListAddresses(resp), nil
-}
-
-// NewLoginRequest returns a request that needs a login but no right.
-func NewLoginRequest() *kmsg.MetadataRequest {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{}
-	return req
 }
 
 // ListAddresses returns the sorted addresses of the brokers in a response.

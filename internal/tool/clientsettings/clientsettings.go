@@ -131,18 +131,15 @@ func (r Request) planFiles(l login) (authorityFile string, err error) {
 }
 
 // findMechanisms returns those for which the user has a password, the strongest first.
-func findMechanisms(ctx context.Context, c *client.Client, user string) (mechanisms []string, err error) {
-	found, err := admin.SCRAMUsers(ctx, c, user)
+func findMechanisms(ctx context.Context, c *client.Client, user string) ([]string, error) {
+	found, err := admin.ReadPasswords(ctx, c, user)
 	if err != nil {
 		return nil, fmt.Errorf("looking up user %s: %w", user, err)
 	}
 	if len(found) == 0 {
 		return nil, &cli.Failure{Text: "there is no SCRAM user " + user, Hint: "weir user list shows all", Code: 1}
 	}
-	for _, credential := range found[0].Credentials {
-		mechanisms = append(mechanisms, credential.Mechanism)
-	}
-	slices.Sort(mechanisms)
+	mechanisms := found[user].Mechanisms()
 	slices.Reverse(mechanisms)
 	return mechanisms, nil
 }
@@ -151,8 +148,10 @@ func findMechanisms(ctx context.Context, c *client.Client, user string) (mechani
 // has its own password.
 func chooseMechanism(ctx context.Context, clientID string, l login, mechanisms []string) (string, error) {
 	refusal := cli.Failf("the listener takes none of the mechanisms of %s: %s", l.user, strings.Join(mechanisms, ", "))
-	for _, l.mechanism = range mechanisms {
-		switch err := logIn(ctx, clientID, l); {
+	for _, mechanism := range mechanisms {
+		l.mechanism = mechanism
+		err := logIn(ctx, clientID, l)
+		switch {
 		case err == nil:
 			return l.mechanism, nil
 		case errors.Is(err, kerr.SaslAuthenticationFailed):
@@ -166,17 +165,13 @@ func chooseMechanism(ctx context.Context, clientID string, l login, mechanisms [
 
 // logIn uses only what the output will have, so it also fails if the listener wants a client certificate.
 func logIn(ctx context.Context, clientID string, l login) error {
-	props := client.Properties{}
-	for _, s := range l.javaSettings() {
-		props[s.key] = s.value
-	}
-	c, err := client.Open(client.Options{Bootstrap: strings.Join(l.servers, ","), Name: clientID}, props)
+	c, err := client.Open(client.Options{Bootstrap: strings.Join(l.servers, ","), Name: clientID}, l.javaSettings())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	noTopics := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-	_, err = client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, noTopics)
+	req := client.BrokersRequest()
+	_, err = client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, req)
 	return err
 }
 

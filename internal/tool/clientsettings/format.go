@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 
+	"weir/internal/admin/client"
+	"weir/internal/admin/profile"
 	"weir/internal/cli"
 )
 
@@ -46,55 +47,33 @@ func (l login) format(library Library, authorityFile string) (string, error) {
 	return "", fmt.Errorf("there is no client %q", library)
 }
 
-func (l login) javaSettings() []setting {
+func (l login) javaSettings() client.Properties {
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
 	const module = `org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s";`
-	settings := []setting{
-		{"bootstrap.servers", strings.Join(l.servers, ",")}, {"security.protocol", l.protocol},
-		{"sasl.mechanism", l.mechanism}, {"sasl.jaas.config", fmt.Sprintf(module, quote(l.user), quote(l.password))},
+	settings := client.Properties{
+		"bootstrap.servers": strings.Join(l.servers, ","),
+		"security.protocol": l.protocol,
+		"sasl.mechanism":    l.mechanism,
+		"sasl.jaas.config":  fmt.Sprintf(module, quote(l.user), quote(l.password)),
 	}
 	trust := func(prefix string) {
 		if l.authority != "" {
-			settings = append(settings, setting{prefix + "ssl.truststore.type", "PEM"},
-				setting{prefix + "ssl.truststore.certificates", l.authority})
+			settings[prefix+"ssl.truststore.type"] = "PEM"
+			settings[prefix+"ssl.truststore.certificates"] = strings.TrimSuffix(l.authority, "\n")
 		}
 	}
 	trust("")
 	if l.registry != nil {
-		settings = append(settings, setting{"schema.registry.url", strings.Join(l.registry, ",")},
-			setting{"basic.auth.credentials.source", "USER_INFO"},
-			setting{"basic.auth.user.info", l.user + ":" + l.password})
+		settings["schema.registry.url"] = strings.Join(l.registry, ",")
+		settings["basic.auth.credentials.source"] = "USER_INFO"
+		settings["basic.auth.user.info"] = l.user + ":" + l.password
 		trust("schema.registry.")
 	}
 	return settings
 }
 
 func (l login) formatJava() string {
-	var text strings.Builder
-	text.WriteString("# " + secretNote + "\n")
-	for _, s := range l.javaSettings() {
-		text.WriteString(s.key + "=" + escapeProperty(strings.TrimSuffix(s.value, "\n")) + "\n")
-	}
-	return text.String()
-}
-
-// escapeProperty writes only ASCII, because Java programs read such files in either Latin-1 or UTF-8.
-func escapeProperty(value string) string {
-	var text strings.Builder
-	units := utf16.Encode([]rune(value))
-	for i, unit := range units {
-		switch {
-		case unit == '\\':
-			text.WriteString(`\\`)
-		case unit == '\n':
-			text.WriteString("\\n\\\n  ")
-		case unit < ' ' || unit > '~' || unit == ' ' && (i == 0 || i == len(units)-1):
-			fmt.Fprintf(&text, `\u%04x`, unit)
-		default:
-			text.WriteByte(byte(unit))
-		}
-	}
-	return text.String()
+	return "# " + secretNote + "\n" + profile.Format(l.javaSettings())
 }
 
 // cSpace is what C's isspace accepts.
