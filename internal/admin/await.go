@@ -4,15 +4,16 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/base/clock"
+	"weir/internal/base/poll"
 )
 
-// Await gives brokers a moment to learn of a change. It is no error if they take longer.
+// Await gives brokers a moment to learn of a change. It is no error if they take longer. It calls done at least once,
+// even if the context has ended.
 func Await(ctx context.Context, done func() bool) {
 	const timeout, interval = 3 * time.Second, 20 * time.Millisecond
-	for deadline := time.Now().Add(timeout); !done() && time.Now().Before(deadline); {
-		if !clock.WaitAtMost(ctx, clock.System{}, nil, interval) {
-			return
-		}
-	}
+	deadline := time.Now().Add(timeout)
+	_ = poll.Until(context.WithoutCancel(ctx), interval, func() (bool, error) { // it cannot fail
+		isDone := done()
+		return isDone || ctx.Err() != nil || time.Now().After(deadline), nil
+	})
 }

@@ -79,12 +79,12 @@ func (c *Cluster) DescribeLag(l DrainLag, rule racks.Rule) (clauses []string) {
 	}
 	if len(l.Behind) > 0 {
 		distance := fmt.Sprintf("it is %s behind in %s (%s)",
-			countRecords(l.Records), countPartitions(len(l.Behind)), cli.Some(l.Behind))
+			cli.Count(l.Records, "record"), cli.Count(len(l.Behind), "partition"), cli.Some(l.Behind))
 		clauses = append([]string{distance, l.describeTrend()}, c.describeExposure(l, rule)...)
 	}
 	if len(l.Unmeasured) > 0 {
 		clauses = append(clauses, fmt.Sprintf("whether it keeps up with %s is unknown (%v)",
-			countPartitions(len(l.Unmeasured)), l.Err))
+			cli.Count(len(l.Unmeasured), "partition"), l.Err))
 	}
 	return clauses
 }
@@ -125,15 +125,15 @@ func (c *Cluster) describeExposure(l DrainLag, rule racks.Rule) (clauses []strin
 	}
 	if waiting > 0 {
 		clauses = append(clauses, fmt.Sprintf("writes to %s already wait for it, or for another replica",
-			countPartitions(waiting)))
+			cli.Count(waiting, "partition")))
 	}
 	if exposed > 0 {
 		clauses = append(clauses, fmt.Sprintf("if another broker fails, writes to %s can stop %s",
-			countPartitions(exposed), l.describeOutage()))
+			cli.Count(exposed, "partition"), l.describeOutage()))
 	}
 	if rest := len(l.Behind) - waiting - exposed; rest > 0 {
 		clauses = append(clauses, fmt.Sprintf("if another broker fails, it cannot replace that one's copy of %s "+
-			"until it has caught up", countPartitions(rest)))
+			"until it has caught up", cli.Count(rest, "partition")))
 	}
 	return clauses
 }
@@ -161,11 +161,4 @@ func formatRate(perSecond float64) string {
 		return fmt.Sprintf("%.2g", perSecond)
 	}
 	return fmt.Sprintf("%.0f", perSecond)
-}
-
-func countRecords(n int64) string {
-	if n == 1 {
-		return "1 record"
-	}
-	return fmt.Sprintf("%d records", n)
 }

@@ -85,7 +85,7 @@ func (k Kept) Describe() string {
 		verb = "keeps leading"
 	}
 	return fmt.Sprintf("%s %s, because %s: %s",
-		verb, countPartitions(len(k.Partitions)), k.Reason, cli.Some(k.Partitions))
+		verb, cli.Count(len(k.Partitions), "partition"), k.Reason, cli.Some(k.Partitions))
 }
 
 // DrainPreview is what a drain changes, or has yet to change.
@@ -184,7 +184,7 @@ func (p DrainPreview) Describe() []string {
 	lines := []string{fmt.Sprintf("Broker %d leads no partition.", p.Broker)}
 	if p.Leads > 0 {
 		lines[0] = fmt.Sprintf("Broker %d leads %s, and hands over %d.",
-			p.Broker, countPartitions(p.Leads), len(p.HandsOver))
+			p.Broker, cli.Count(p.Leads, "partition"), len(p.HandsOver))
 	}
 	if p.LeadsQuorum && p.HasQuorumSuccessor {
 		lines = append(lines, "It resigns as the leader of the controllers, if enough others are healthy.")
@@ -193,11 +193,11 @@ func (p DrainPreview) Describe() []string {
 	}
 	if p.LeavesISR > 0 {
 		lines = append(lines, fmt.Sprintf("It leaves the in-sync replicas of %s. "+
-			"New records are then acknowledged with one copy fewer.", countPartitions(p.LeavesISR)))
+			"New records are then acknowledged with one copy fewer.", cli.Count(p.LeavesISR, "partition")))
 	}
 	if p.StaysOut > 0 {
 		lines = append(lines, fmt.Sprintf("It is outside the in-sync replicas of %s, and stays outside even if "+
-			"it keeps up. New records there have one copy fewer.", countPartitions(p.StaysOut)))
+			"it keeps up. New records there have one copy fewer.", cli.Count(p.StaysOut, "partition")))
 	}
 	if p.LeavesISR+p.StaysOut > 0 {
 		lines = append(lines, "It copies while it runs, but can fall behind without limit. If another broker fails "+
@@ -205,7 +205,7 @@ func (p DrainPreview) Describe() []string {
 	}
 	if len(p.InOneRack) > 0 {
 		lines = append(lines, fmt.Sprintf("All in-sync replicas of %s will then be in one rack, so %s: %s.",
-			countPartitions(len(p.InOneRack)), OneRackCost, cli.Some(p.InOneRack)))
+			cli.Count(len(p.InOneRack), "partition"), OneRackCost, cli.Some(p.InOneRack)))
 	}
 	for _, k := range p.Kept {
 		lines = append(lines, "It "+k.Describe()+".")
@@ -227,11 +227,4 @@ func (d *Drainer) ListWarnings(p DrainPreview) []string {
 // IsRisky reports whether the drain leaves records with fewer copies, or may do so for all that could be read.
 func (p DrainPreview) IsRisky() bool {
 	return p.LeavesISR+p.StaysOut+len(p.InOneRack)+len(p.Unread) > 0
-}
-
-func countPartitions(n int) string {
-	if n == 1 {
-		return "1 partition"
-	}
-	return fmt.Sprintf("%d partitions", n)
 }

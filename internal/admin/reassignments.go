@@ -61,15 +61,6 @@ func ReassignmentFile(assignments []Assignment) string {
 	return fmt.Sprintf(`{"version":1,"partitions":[%s]}`, strings.Join(rows, ","))
 }
 
-// MovesFile returns the --reassignment-json-file that makes the moves.
-func MovesFile(moves []balance.Move) string {
-	assignments := make([]Assignment, len(moves))
-	for i, m := range moves {
-		assignments[i] = Assignment{m.ID, m.To, slices.Repeat([]string{AnyDir}, len(m.To))}
-	}
-	return ReassignmentFile(assignments)
-}
-
 // PartitionResult is the outcome of a change for one partition.
 type PartitionResult struct {
 	Partition client.Partition

@@ -39,7 +39,8 @@ func unfinishedBalancing(c *Cluster) []Finding {
 	f := Finding{
 		Severity: Advice,
 		Title:    command + " is running or was killed",
-		Why:      fmt.Sprintf("its current batch has %s, and its throttles stay until it ends", count(len(j.Moves), "move")),
+		Why: fmt.Sprintf("its current batch has %s, and its throttles stay until it ends",
+			cli.Count(len(j.Moves), "move")),
 		Cures: []Cure{
 			{What: "resume it, if it no longer runs", Command: command + " --execute " + c.ConnectFlags},
 			{What: "or cancel it", Cost: "unfinished copies are discarded", Command: command + " --cancel " + c.ConnectFlags},

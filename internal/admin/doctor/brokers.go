@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/admin"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/config/inforce"
 )
@@ -75,18 +76,20 @@ func (c *Cluster) outageOf(id int32) outage {
 
 func (c *Cluster) describeOutage(id int32, o outage) (why []string) {
 	if n := len(o.offline); n > 0 {
-		why = append(why, fmt.Sprintf("%s cannot be read or written, since no replica that may lead is alive: %s", count(n, "partition"), some(o.offline)))
+		why = append(why, fmt.Sprintf("%s cannot be read or written, since no replica that may lead is alive: %s",
+			cli.Count(n, "partition"), some(o.offline)))
 	}
 	if n := len(o.readOnly); n > 0 {
 		why = append(why, fmt.Sprintf("%s %s writes, since fewer than min.insync.replicas are in sync: %s",
-			count(n, "partition"), verbFor(n, "refuses", "refuse"), some(o.readOnly)), stalledWatermark)
+			cli.Count(n, "partition"), verbFor(n, "refuses", "refuse"), some(o.readOnly)), stalledWatermark)
 	}
 	if n := len(o.short); n > 0 {
 		why = append(why, fmt.Sprintf("%s %s missing a replica: %s",
-			count(n, "partition"), verbFor(n, "is", "are"), some(o.short))+c.atMinInSync(id))
+			cli.Count(n, "partition"), verbFor(n, "is", "are"), some(o.short))+c.atMinInSync(id))
 	}
 	if n := len(o.moves); n > 0 {
-		why = append(why, fmt.Sprintf("the reassignment of %s waits for it: %s", count(n, "partition"), some(o.moves)))
+		why = append(why,
+			fmt.Sprintf("the reassignment of %s waits for it: %s", cli.Count(n, "partition"), some(o.moves)))
 	}
 	return why
 }

@@ -196,5 +196,5 @@ func (c *Cluster) risksToReplication(id int32) []string {
 		return nil
 	}
 	const risk = "%s would refuse writes, because followers cannot open new connections to the next leader: %s"
-	return []string{fmt.Sprintf(risk, count(len(stuck), "partition"), some(stuck)) + seeDoctor}
+	return []string{fmt.Sprintf(risk, cli.Count(len(stuck), "partition"), some(stuck)) + seeDoctor}
 }

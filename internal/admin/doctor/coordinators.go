@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"weir/internal/admin"
+	"weir/internal/cli"
 )
 
 // unwritable returns the partitions of a topic that take no writes.
@@ -30,7 +31,8 @@ func stoppedCoordinators(c *Cluster) (out []Finding) {
 		}
 		readOnly := slices.DeleteFunc(slices.Clone(stopped), func(p Partition) bool { return p.Leader < 0 })
 		out = append(out, Finding{
-			Severity: Broken, Title: fmt.Sprintf("%s on %d of %s of %s", x.effect, len(stopped), count(len(t.Partitions), "partition"), t.Name),
+			Severity: Broken, Title: fmt.Sprintf("%s on %d of %s of %s",
+				x.effect, len(stopped), cli.Count(len(t.Partitions), "partition"), t.Name),
 			Why: fmt.Sprintf("their coordinators need a leader and min.insync.replicas=%d, which %s %s",
 				t.MinInSync, some(stopped), verbFor(len(stopped), "lacks", "lack")),
 			Cures: append([]Cure{{What: "fix the finding about these partitions or their brokers"}}, c.acceptFewer(readOnly)...),
@@ -53,7 +55,8 @@ func uncreatableOffsets(c *Cluster) []Finding {
 		}
 		return []Finding{{
 			Severity: Advice, Title: "no group can start, because " + offsetsTopic + " cannot be created",
-			Why:   fmt.Sprintf("broker %d has %s=%s, and the cluster has %s", b.ID, key, s[key].Value, count(len(c.Brokers), "broker")),
+			Why: fmt.Sprintf("broker %d has %s=%s, and the cluster has %s",
+				b.ID, key, s[key].Value, cli.Count(len(c.Brokers), "broker")),
 			Cures: []Cure{{What: "start more brokers, or lower the key in server.properties and restart; on Weir, remove it"}},
 		}}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/meaning"
+	"weir/internal/cli"
 	"weir/internal/protocol/logend"
 )
 
@@ -80,11 +81,11 @@ func (c *Cluster) risksToIntactCopies(id int32) (risks []string) {
 	})
 	if len(lost) > 0 {
 		const risk = "%s would lose the oldest records, which the other in-sync replicas lack until their repair: %s"
-		risks = append(risks, fmt.Sprintf(risk, count(len(lost), "partition"), some(lost)))
+		risks = append(risks, fmt.Sprintf(risk, cli.Count(len(lost), "partition"), some(lost)))
 	}
 	if len(unreadable) > 0 {
 		const risk = "%s would have unreadable records, because the other in-sync replicas are damaged: %s"
-		risks = append(risks, fmt.Sprintf(risk, count(len(unreadable), "partition"), some(unreadable)))
+		risks = append(risks, fmt.Sprintf(risk, cli.Count(len(unreadable), "partition"), some(unreadable)))
 	}
 	return risks
 }
@@ -127,9 +128,10 @@ func damagedReplicas(c *Cluster) []Finding {
 				out = append(out, Finding{
 					Severity: severity,
 					Nodes:    []int32{b.ID},
-					Title:    fmt.Sprintf("broker %d has taken %s offline: %s", b.ID, count(len(partitions), "replica"), some(partitions)),
-					Why:      effect + `; the broker's log gives the cause after "replica is offline"`,
-					Cures:    []Cure{{What: cure}},
+					Title: fmt.Sprintf("broker %d has taken %s offline: %s",
+						b.ID, cli.Count(len(partitions), "replica"), some(partitions)),
+					Why:   effect + `; the broker's log gives the cause after "replica is offline"`,
+					Cures: []Cure{{What: cure}},
 				})
 			}
 		}
@@ -151,7 +153,7 @@ func damagedRecords(c *Cluster) []Finding {
 		}
 		f := Finding{
 			Severity: Risk,
-			Title:    fmt.Sprintf("broker %d has %s", b.ID, count(b.Damage.Total, "damaged segment")),
+			Title:    fmt.Sprintf("broker %d has %s", b.ID, cli.Count(b.Damage.Total, "damaged segment")),
 			Why:      "it refuses reads of the damaged records",
 			Cures: []Cure{
 				{What: "start the partition's other brokers, if any are down: the repair is automatic once a replica has the records"},
@@ -188,8 +190,9 @@ func repairedRecords(c *Cluster) []Finding {
 		last := repaired.Copies[0]
 		f := Finding{
 			Severity: Advice,
-			Title:    fmt.Sprintf("broker %d has fetched damaged records again from other replicas, %s", b.ID, count(repaired.Total, "time")),
-			Why:      fmt.Sprintf("the last time at %s: %s", last.Time.Local().Format(time.DateTime), last.Cause),
+			Title: fmt.Sprintf("broker %d has fetched damaged records again from other replicas, %s",
+				b.ID, cli.Count(repaired.Total, "time")),
+			Why: fmt.Sprintf("the last time at %s: %s", last.Time.Local().Format(time.DateTime), last.Cause),
 			Cures: []Cure{
 				{What: "check the broker's disk and memory, unless its files were removed or replaced by hand"},
 				{What: fmt.Sprintf("once its replicas are in sync, remove folders such as %s to clear this finding", last.Path)},

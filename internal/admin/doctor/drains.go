@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/metadata/drain"
 	"weir/internal/metadata/racks"
 	"weir/internal/metadata/slowness"
@@ -96,7 +97,7 @@ func (c *Cluster) offerDrain(id int32) []Cure {
 	cost := "new records have one copy fewer until it returns"
 	if n := c.countLeftInOneRack(id); n > 0 {
 		cost = fmt.Sprintf("all in-sync replicas of %s are then in one rack, so %s",
-			count(n, "partition"), admin.OneRackCost)
+			cli.Count(n, "partition"), admin.OneRackCost)
 	}
 	return []Cure{{
 		What:    "or take it out of service, so that clients no longer wait for it",
@@ -144,7 +145,7 @@ func slowBrokers(c *Cluster) (out []Finding) {
 		switch inOneRack := c.countLeftInOneRack(s.ID); {
 		case inOneRack > 0:
 			f.Why += fmt.Sprintf("; without it, all in-sync replicas of %s would be in one rack",
-				count(inOneRack, "partition"))
+				cli.Count(inOneRack, "partition"))
 			if c.Drains.Automatic {
 				f.Why += ", so the controller does not drain it"
 			}
@@ -219,11 +220,11 @@ func (c *Cluster) describeSpared(id int32) (text string) {
 		}
 	})
 	if spared > 0 {
-		text = fmt.Sprintf("; new records of %s have one copy fewer", count(spared, "partition"))
+		text = fmt.Sprintf("; new records of %s have one copy fewer", cli.Count(spared, "partition"))
 	}
 	if len(inOneRack) > 0 {
 		text += fmt.Sprintf("; all in-sync replicas of %s are in one rack (%s), so %s",
-			count(len(inOneRack), "partition"), some(inOneRack), admin.OneRackCost)
+			cli.Count(len(inOneRack), "partition"), some(inOneRack), admin.OneRackCost)
 	}
 	return text
 }
@@ -234,7 +235,7 @@ func ignoredDrains(c *Cluster) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Severity: Risk, Title: count(len(unable), "node") + " cannot obey a drain",
+		Severity: Risk, Title: cli.Count(len(unable), "node") + " cannot obey a drain",
 		Why: fmt.Sprintf("Apache Kafka runs on nodes %v. Such a leader waits for the drained "+
 			"brokers %v again, and such a controller elects them", unable, drained),
 		Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone"}},
@@ -259,7 +260,7 @@ func (c *Cluster) risksOfDrains(id int32) (risks []string) {
 		if len(needy) > 0 {
 			const risk = "%s would need broker %d, which is drained; return it first with weir drain %[2]d --undo, " +
 				"and wait until it is in sync"
-			risks = append(risks, fmt.Sprintf(risk, count(len(needy), "partition"), drained))
+			risks = append(risks, fmt.Sprintf(risk, cli.Count(len(needy), "partition"), drained))
 		}
 	}
 	return risks

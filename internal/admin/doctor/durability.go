@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/config/inforce"
 	"weir/internal/metadata/policy"
@@ -136,7 +137,8 @@ func unmetMinimum(c *Cluster) (out []Finding) {
 			continue
 		}
 		f := Finding{
-			Severity: Advice, Title: fmt.Sprintf("%s has min.insync.replicas=%d, but only %s", t.Name, t.MinInSync, count(n, "replica")),
+			Severity: Advice, Title: fmt.Sprintf("%s has min.insync.replicas=%d, but only %s",
+				t.Name, t.MinInSync, cli.Count(n, "replica")),
 			Why: "Weir acknowledges writes with the replicas that it has, so records have fewer copies than " +
 				"the setting promises; older versions of Apache Kafka refuse such writes",
 		}

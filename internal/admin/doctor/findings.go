@@ -154,8 +154,6 @@ func shorten(found []Finding) []Finding {
 // some names the first few of many.
 func some[T any](list []T) string { return cli.Some(list) }
 
-func count(n int, what string) string { return cli.Count(n, what) }
-
 func verbFor(n int, singular, plural string) string {
 	if n == 1 {
 		return singular

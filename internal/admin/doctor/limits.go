@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 
+	"weir/internal/cli"
 	"weir/internal/metadata/footprint"
 )
 
@@ -24,7 +25,7 @@ func reachedLimits(c *Cluster) []Finding {
 				f.Severity, f.Title = Risk, fmt.Sprintf("broker %d is at or near its limit %s", b.ID, l.Name)
 			}
 			if l.Reached > 0 {
-				f.Why += "; it was reached " + count(int(l.Reached), "time")
+				f.Why += "; it was reached " + cli.Count(l.Reached, "time")
 			}
 			// The last client to meet a limit is often not the one that has filled it.
 			switch {

@@ -8,6 +8,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 )
 
 // subscribed returns the topics that members name, sorted.
@@ -88,7 +89,8 @@ func missingTopics(c *Cluster) (out []Finding) {
 		}
 		if len(missing) > 0 {
 			out = append(out, Finding{
-				Severity: Advice, Title: fmt.Sprintf("%s subscribes to %s that %s not exist", g, count(len(missing), "topic"), verbFor(len(missing), "does", "do")),
+				Severity: Advice, Title: fmt.Sprintf("%s subscribes to %s that %s not exist",
+					g, cli.Count(len(missing), "topic"), verbFor(len(missing), "does", "do")),
 				Why:   "its members get nothing from " + some(missing),
 				Cures: []Cure{{What: missingTopicFix}},
 			})
@@ -127,8 +129,10 @@ func wrongAssignments(c *Cluster) (out []Finding) {
 	for _, g := range c.Groups {
 		if left := inBoth(g, c.unassigned); len(left) > 0 && c.shareStateFault(g) == "" {
 			f := Finding{
-				Severity: Risk, Title: fmt.Sprintf("%s has assigned %s to no member", g, count(len(left), "partition")),
-				Why:   fmt.Sprintf("it is stable and subscribes to their topics, but does not read %s", some(left)) + c.seeAlso(g),
+				Severity: Risk,
+				Title:    fmt.Sprintf("%s has assigned %s to no member", g, cli.Count(len(left), "partition")),
+				Why: fmt.Sprintf("it is stable and subscribes to their topics, but does not read %s", some(left)) +
+					c.seeAlso(g),
 				Cures: []Cure{{What: "check the log of the group's coordinator"}},
 			}
 			if g.Kind() == group.ClassicKind {
@@ -143,8 +147,10 @@ func wrongAssignments(c *Cluster) (out []Finding) {
 		}
 		if twice := inBoth(g, assignedTwice); len(twice) > 0 {
 			out = append(out, Finding{
-				Severity: Risk, Title: fmt.Sprintf("%s has assigned %s to several members", g, count(len(twice), "partition")),
-				Why:   fmt.Sprintf("the clients' assignor %s did so, and the records of %s are processed twice", escape.Name(g.Assignor), some(twice)),
+				Severity: Risk,
+				Title:    fmt.Sprintf("%s has assigned %s to several members", g, cli.Count(len(twice), "partition")),
+				Why: fmt.Sprintf("the clients' assignor %s did so, and the records of %s are processed twice",
+					escape.Name(g.Assignor), some(twice)),
 				Cures: []Cure{{What: "upgrade the client library, or choose another partition.assignment.strategy"}},
 			})
 		}
@@ -161,7 +167,8 @@ func slowRebalances(c *Cluster) (out []Finding) {
 		}
 		f := Finding{
 			Severity: Advice, Title: fmt.Sprintf("%s is still rebalancing", g),
-			Why: fmt.Sprintf("it was %s, and is %s %s later, with %s", g.Before.State, g.State, watched, count(len(g.Members), "member")),
+			Why: fmt.Sprintf("it was %s, and is %s %s later, with %s",
+				g.Before.State, g.State, watched, cli.Count(len(g.Members), "member")),
 			Cures: []Cure{{What: "if it lasts, restart the member that it waits for, which the coordinator's log names; " +
 				"a member that does not poll is removed only after max.poll.interval.ms"}},
 		}

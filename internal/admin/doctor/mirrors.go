@@ -48,7 +48,8 @@ func troubledMirrors(c *Cluster) (out []Finding) {
 	}
 	if unable := c.Mirrors.Unable(); unable != nil {
 		out = append(out, Finding{
-			Severity: Risk, Title: "this cluster has mirrors, and " + count(len(unable), "broker") + " cannot mirror",
+			Severity: Risk, Title: "this cluster has mirrors, and " + cli.Count(len(unable), "broker") +
+				" cannot mirror",
 			Why:   "a mirror partition that is led by " + cli.Join(unable, " or ") + " is not copied, and accepts producers",
 			Cures: []Cure{{What: "stop such a broker, and start it with this release of Weir"}},
 		})
@@ -145,7 +146,8 @@ func (c *Cluster) stalledMirrors(link *mirror.Link, byPhase map[string][]survey.
 	}
 	return append(out, Finding{
 		Severity: Risk, Title: fmt.Sprintf("link %s is %s behind its source", link.Name, span(sum.LagMs)),
-		Why:   fmt.Sprintf("a failover now would lose at least %s of %s", count(int(sum.Lag), "record"), some(late)),
+		Why: fmt.Sprintf("a failover now would lose at least %s of %s",
+			cli.Count(sum.Lag, "record"), some(late)),
 		Cures: []Cure{{What: fix}, {What: "see each partition", Command: c.mirrorCommand(link.Name, "--describe")}},
 	})
 }
@@ -198,7 +200,8 @@ func refineLinkFailure(c *Cluster, n Notice, f *Finding) bool {
 	failing := survey.Summarize(c.Mirrors.Mirrors(n.Subject)...).Failing
 	if len(missing) > 0 && n.Kind == notice.MirrorSourceFailing {
 		if survey.Summarize(missing...).Failing == failing {
-			f.Title = fmt.Sprintf("the source of link %s lacks %s", n.Subject, count(len(missing), "mirrored topic"))
+			f.Title = fmt.Sprintf("the source of link %s lacks %s",
+				n.Subject, cli.Count(len(missing), "mirrored topic"))
 			f.Why, f.Cures = "this cluster keeps the records of "+some(missing)+", and the link's other topics are not affected", nil
 		}
 		f.Cures = append(f.Cures, Cure{

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"weir/internal/cli"
 )
 
 func noQuorum(c *Cluster) []Finding {
@@ -67,7 +69,7 @@ func deadControllers(c *Cluster) []Finding {
 	dead := c.deadVoters()
 	margin := "if one more controller fails, nothing can be changed any more"
 	if spare := (len(c.Quorum.Voters)-1)/2 - len(dead); spare > 0 {
-		margin = "the quorum survives the loss of " + count(spare, "more controller")
+		margin = "the quorum survives the loss of " + cli.Count(spare, "more controller")
 	}
 	for _, v := range dead {
 		f := Finding{
@@ -115,7 +117,8 @@ func laggingControllers(c *Cluster) []Finding {
 	var out []Finding
 	for _, v := range c.laggingVoters() {
 		out = append(out, Finding{
-			Severity: Risk, Title: fmt.Sprintf("controller %d is %s behind", v.ID, count(int(c.Quorum.HighWatermark-v.End), "record")), Nodes: []int32{v.ID},
+			Severity: Risk, Title: fmt.Sprintf("controller %d is %s behind",
+				v.ID, cli.Count(c.Quorum.HighWatermark-v.End, "record")), Nodes: []int32{v.ID},
 			Why:   fmt.Sprintf("it has not caught up since %s, and cannot take over from a controller that fails", seen(v.CaughtUp)),
 			Cures: []Cure{{What: "wait, if it has just started; otherwise check its disk, its network and its log"}},
 		})

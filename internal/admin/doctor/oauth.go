@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/security/sasl"
 )
@@ -38,7 +39,7 @@ func missingOAuthKeys(c *Cluster) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Severity: Broken, Title: count(len(brokers), "broker") + " cannot verify OAuth tokens",
+		Severity: Broken, Title: cli.Count(len(brokers), "broker") + " cannot verify OAuth tokens",
 		Why: fmt.Sprintf("brokers %v lack the identity provider's keys, so clients with a token cannot use them; %s",
 			brokers, cause),
 		Cures: []Cure{
@@ -92,7 +93,7 @@ func ignoredGroupACLs(c *Cluster) []Finding {
 	var out []Finding
 	if nodes := cluster.WithoutGroups; len(nodes) > 0 {
 		out = append(out, Finding{
-			Severity: Risk, Title: count(len(nodes), "node") + " cannot enforce ACLs for groups",
+			Severity: Risk, Title: cli.Count(len(nodes), "node") + " cannot enforce ACLs for groups",
 			Why: fmt.Sprintf("Apache Kafka runs on nodes %v. Such a broker ignores a group's ALLOW "+
 				"and DENY, and such a controller refuses the changes that only a group is allowed", nodes),
 			Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone"}},

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 	"weir/internal/metadata/footprint"
 )
 
@@ -44,8 +45,8 @@ func findCrowdedNodes(c *Cluster) []Finding {
 		Title:    fmt.Sprintf("topics take %d %% of the memory that %s has for them", fullest.PercentUsed(), fullest),
 		Why: fmt.Sprintf("the cluster has %s, and that node has %s; "+
 			"automatic creation stops at %d %%, and new topics and partitions are refused at %s",
-			count(len(c.Topics), "topic"), count(fullest.Replicas, "replica"),
-			footprint.FullPercent, count(int(fullest.Max), "byte")),
+			cli.Count(len(c.Topics), "topic"), cli.Count(fullest.Replicas, "replica"),
+			footprint.FullPercent, cli.Count(fullest.Max, "byte")),
 		Cures: listMemoryCures(fullest),
 	}
 	if fullest.PercentUsed() >= footprint.FullPercent {
@@ -85,7 +86,7 @@ func describeCreators(rows []footprint.Creator) string {
 	for _, c := range footprint.RankCreators(rows, namedCreators) {
 		parts = append(parts, fmt.Sprintf("%s at %s with client id %s (%s in %s)",
 			escape.Name(c.User), escape.Name(c.Address), escape.Name(c.ClientID),
-			count(c.Partitions, "partition"), count(c.Topics, "topic")))
+			cli.Count(c.Partitions, "partition"), cli.Count(c.Topics, "topic")))
 	}
 	if len(parts) == 0 {
 		return "the running brokers have seen none of them created, or you lack DESCRIBE on the cluster; " +

@@ -61,7 +61,8 @@ func (c *Cluster) movable(partitions []Partition) *balance.Cluster {
 func leftOut(plan balance.Plan) string {
 	text := inParts(len(plan.Moves), maxCommandItems)
 	if len(plan.Stuck) > 0 {
-		text += fmt.Sprintf("; that is not possible now for %s (%s: %s)", count(len(plan.Stuck), "partition"), plan.Stuck[0].ID, plan.Stuck[0].Obstacle)
+		text += fmt.Sprintf("; that is not possible now for %s (%s: %s)",
+			cli.Count(len(plan.Stuck), "partition"), plan.Stuck[0].ID, plan.Stuck[0].Obstacle)
 	}
 	return text
 }
@@ -74,7 +75,7 @@ func (c *Cluster) replace(gone int32, partitions []Partition) []Cure {
 	if len(plan.Moves) == 0 {
 		return nil
 	}
-	partitionCount := count(len(plan.Moves), "partition")
+	partitionCount := cli.Count(len(plan.Moves), "partition")
 	if len(plan.Moves) > 1 && c.canDecommission(gone, plan) {
 		return []Cure{{
 			What: fmt.Sprintf("or, if it is permanently gone, decommission it: this shows the plan for its %s, "+
@@ -143,7 +144,8 @@ func crowdedRacks(c *Cluster) []Finding {
 		ids = append(ids, m.ID)
 	}
 	return []Finding{{
-		Severity: Advice, Title: fmt.Sprintf("the replicas of %s share a rack, although another has none", count(len(ids), "partition")),
+		Severity: Advice, Title: fmt.Sprintf("the replicas of %s share a rack, although another has none",
+			cli.Count(len(ids), "partition")),
 		Why: "the loss of that rack takes several or all replicas of " + some(ids) +
 			"; they were placed by hand, while a rack was down, or before broker.rack was set",
 		Cures: []Cure{{

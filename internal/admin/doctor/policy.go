@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/policy"
 )
@@ -38,7 +39,7 @@ func unenforcedPolicy(c *Cluster) (out []Finding) {
 		ids = append(ids, strconv.Itoa(int(id)))
 	}
 	return append(out, Finding{
-		Severity: Risk, Title: count(len(ids), "node") + " cannot enforce protections and rules for topics",
+		Severity: Risk, Title: cli.Count(len(ids), "node") + " cannot enforce protections and rules for topics",
 		Why: "Apache Kafka runs on " + some(ids) + ". Such a broker trims protected topics, " +
 			"and such a controller accepts any change while it is active",
 		Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone; " +
@@ -91,7 +92,7 @@ func topicsOutsideRules(c *Cluster) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Severity: Advice, Title: "the cluster has " + count(len(broken), "topic") + " outside its rules",
+		Severity: Advice, Title: "the cluster has " + cli.Count(len(broken), "topic") + " outside its rules",
 		Why:   some(broken),
 		Cures: []Cure{{What: "change the topics or the rules; the topics keep working either way"}},
 	}}

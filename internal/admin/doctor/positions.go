@@ -63,7 +63,7 @@ func (c *Cluster) checkPositions(check positionCheck) (out []Finding) {
 		if len(hit) == 0 {
 			continue
 		}
-		f := Finding{Severity: Advice, Title: fmt.Sprintf(check.title, g, count(len(hit), "partition"))}
+		f := Finding{Severity: Advice, Title: fmt.Sprintf(check.title, g, cli.Count(len(hit), "partition"))}
 		if len(g.Members) > 0 {
 			f.Severity = check.active
 		}

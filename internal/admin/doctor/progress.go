@@ -11,6 +11,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/base/notice"
+	"weir/internal/cli"
 	"weir/internal/coordinator"
 	"weir/internal/measure/lag"
 )
@@ -69,9 +70,10 @@ func stalledGroups(c *Cluster) (out []Finding) {
 		} else if len(stalls) > 0 {
 			s := stalls[0]
 			out = append(out, Finding{
-				Severity: Advice, Title: fmt.Sprintf("%s has committed no offset on %s", g, count(len(stalls), "partition")),
+				Severity: Advice,
+				Title:    fmt.Sprintf("%s has committed no offset on %s", g, cli.Count(len(stalls), "partition")),
 				Why: fmt.Sprintf("%s has %s, which holds %s; it started at the end, does not commit, or cannot process the first record",
-					describeMember(s.Member), s.Partition, count(int(s.At.Retained), "record")) + c.seeAlso(g),
+					describeMember(s.Member), s.Partition, cli.Count(s.At.Retained, "record")) + c.seeAlso(g),
 				Cures: []Cure{{What: "if it is to read these records, set the client's auto.offset.reset=earliest and check its log; " +
 					"without commits, each restart or rebalance skips or repeats records"}},
 			})
@@ -94,7 +96,7 @@ func (c *Cluster) judgeStalls(g Group, stalls []stall) []Finding {
 		return nil
 	}
 	worst := slices.MinFunc(found, worstFirst)
-	worst.Title = fmt.Sprintf("%s makes no progress on %s", g, count(len(found), "partition"))
+	worst.Title = fmt.Sprintf("%s makes no progress on %s", g, cli.Count(len(found), "partition"))
 	if len(reported) > 1 {
 		worst.Why += "; it stands at " + listOffsets(reported)
 	}
@@ -211,7 +213,7 @@ func laggingGroups(c *Cluster) (out []Finding) {
 			fix = "add members, of which there may be more than partitions, or raise the group's share.partition.max.record.locks"
 		}
 		out = append(out, Finding{
-			Severity: Advice, Title: fmt.Sprintf("%s falls behind on %s", g, count(len(behind), "partition")),
+			Severity: Advice, Title: fmt.Sprintf("%s falls behind on %s", g, cli.Count(len(behind), "partition")),
 			Why: fmt.Sprintf("in %s it is at offset %d with a lag of %d, which grows and is at least %.0f minutes of work",
 				behind[0], g.Positions[behind[0]].Offset, c.backlog(g.Status, behind[0]), farBehind.Minutes()),
 			Cures: []Cure{{What: fix}},
@@ -243,7 +245,8 @@ func blockedGroups(c *Cluster) []Finding {
 		partitions = append(partitions, *c.Partition(p.Topic, p.Partition))
 	}
 	return []Finding{{
-		Severity: Risk, Title: fmt.Sprintf("%s cannot read all %s partitions", count(len(groups), "group"), verbFor(len(groups), "its", "their")),
+		Severity: Risk, Title: fmt.Sprintf("%s cannot read all %s partitions",
+			cli.Count(len(groups), "group"), verbFor(len(groups), "its", "their")),
 		Why:   fmt.Sprintf("no leader serves %s, which affects %s", some(group.Sorted(lost)), some(groups)),
 		Cures: []Cure{{What: "fix the finding about these partitions or their brokers; the members resume by themselves"}},
 		Nodes: c.missingReplicas(partitions),

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/notice"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/racks"
@@ -116,7 +117,8 @@ func replicasByRack(c *Cluster) (out []Finding) {
 	})
 	if len(few) > 0 {
 		f := Finding{
-			Severity: Risk, Title: fmt.Sprintf("the replicas of %s are in fewer than %d racks", count(len(few), "partition"), rule.Min),
+			Severity: Risk, Title: fmt.Sprintf("the replicas of %s are in fewer than %d racks",
+				cli.Count(len(few), "partition"), rule.Min),
 			Why: "fewer sites acknowledge their writes than " + config.KeyMinRacks + " asks for: " + some(few), Cures: c.spreadOverSites(rule, few),
 		}
 		if rule.Strict {
@@ -127,9 +129,10 @@ func replicasByRack(c *Cluster) (out []Finding) {
 	if len(fragile) > 0 {
 		survivors, site := rule.Survivors(fragile[0].Replicas)
 		out = append(out, Finding{
-			Severity: Risk, Title: count(len(fragile), "partition") + " would refuse writes after the loss of one site",
+			Severity: Risk, Title: cli.Count(len(fragile), "partition") +
+				" would refuse writes after the loss of one site",
 			Why: fmt.Sprintf("fewer than min.insync.replicas would remain; %s keeps %s without rack %q: %s",
-				fragile[0], count(survivors, "replica"), site, some(fragile)),
+				fragile[0], cli.Count(survivors, "replica"), site, some(fragile)),
 			Cures: c.spreadOverSites(rule, fragile),
 		})
 	}
@@ -180,7 +183,7 @@ func shortOfRacks(c *Cluster) []Finding {
 		Severity: Broken,
 		Nodes:    c.missingReplicas(stopped),
 		Title: fmt.Sprintf("%s %s writes until another site is in sync",
-			count(len(stopped), "partition"), verbFor(len(stopped), "refuses", "refuse")),
+			cli.Count(len(stopped), "partition"), verbFor(len(stopped), "refuses", "refuse")),
 		Why: fmt.Sprintf("%s=%d is strict: %s; %s", config.KeyMinRacks, rule.Min, some(stopped), stalledWatermark),
 		Cures: []Cure{{What: "bring the other site back"}, {
 			What: "or let writes continue without it", Cost: "records that only the remaining site has are lost with it",
@@ -225,5 +228,6 @@ func (c *Cluster) lastOfRack(id int32) []string {
 	if rule.Strict {
 		effect = "refuse writes"
 	}
-	return []string{fmt.Sprintf("%s would %s (%s): %s", count(len(short), "partition"), effect, config.KeyMinRacks, some(short))}
+	return []string{fmt.Sprintf("%s would %s (%s): %s",
+		cli.Count(len(short), "partition"), effect, config.KeyMinRacks, some(short))}
 }

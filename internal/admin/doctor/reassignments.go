@@ -148,7 +148,7 @@ func strayLeaders(c *Cluster) []Finding {
 		Severity: Advice,
 		Title: fmt.Sprintf("broker %d leads %d of %d partitions, its share is %.0f",
 			skew.Broker, skew.Leads, skew.Partitions, skew.Share),
-		Why: fmt.Sprintf("%s %s first replica, which is in sync: %s", count(len(stray), "partition"),
+		Why: fmt.Sprintf("%s %s first replica, which is in sync: %s", cli.Count(len(stray), "partition"),
 			verbFor(len(stray), "is not led by its", "are not led by their"), some(stray)),
 		Cures: []Cure{{
 			What: "let the first replicas lead" + rest, Cost: "clients look for the new leaders, a few milliseconds",

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/internal/admin"
+	"weir/internal/cli"
 	"weir/internal/config"
 )
 
@@ -34,7 +35,8 @@ func leaderless(c *Cluster) []Finding {
 	}
 	return []Finding{{
 		Severity: Broken, Title: "no leader for " + some(offline), Nodes: c.missingReplicas(offline),
-		Why: count(len(offline), "partition") + " cannot be read or written: the brokers live, but the replicas that may lead are in a failed log directory, or may have lost records in a crash",
+		Why: cli.Count(len(offline), "partition") + " cannot be read or written: the brokers live, but the " +
+			"replicas that may lead are in a failed log directory, or may have lost records in a crash",
 		Cures: append([]Cure{
 			{What: "if a log directory has failed, mend it and restart its broker"},
 			{What: "see the active controller's log: it must reach every replica to compare their logs"},
@@ -54,7 +56,7 @@ func (c *Cluster) atMinInSync(id int32) string {
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; one more failure stops writes to %s at min.insync.replicas", count(n, "partition"))
+	return fmt.Sprintf("; one more failure stops writes to %s at min.insync.replicas", cli.Count(n, "partition"))
 }
 
 // noSpareReplica are topics that are at min.insync.replicas even with all replicas in sync.
@@ -106,7 +108,7 @@ func shortOfInSync(c *Cluster) []Finding {
 	return []Finding{{
 		Severity: Broken, Nodes: behind,
 		Title: fmt.Sprintf("%s of %s %s writes",
-			count(len(short), "partition"), some(slices.Compact(topics)), verbFor(len(short), "refuses", "refuse")),
+			cli.Count(len(short), "partition"), some(slices.Compact(topics)), verbFor(len(short), "refuses", "refuse")),
 		Why: fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v; %s",
 			c.Need(*c.Topic(p.Topic), p), p, len(p.InSync), c.blockers(p), stalledWatermark),
 		Cures: append([]Cure{check}, c.acceptFewer(short)...),
@@ -132,7 +134,8 @@ func lagging(c *Cluster) []Finding {
 			continue
 		}
 		out = append(out, Finding{
-			Severity: Risk, Title: fmt.Sprintf("broker %d does not keep up with %s", b.ID, count(len(behind[b.ID]), "partition")),
+			Severity: Risk, Title: fmt.Sprintf("broker %d does not keep up with %s",
+				b.ID, cli.Count(len(behind[b.ID]), "partition")),
 			Why:   "its replicas are not in sync: " + some(behind[b.ID]) + c.atMinInSync(b.ID),
 			Cures: []Cure{{What: "wait, if it has just started; otherwise check its disk, its network and its log"}},
 			Nodes: []int32{b.ID},
@@ -159,14 +162,16 @@ func singleReplicas(c *Cluster) []Finding {
 	if names, alone := c.unreplicated(func(t Topic) bool { return !t.Internal }); alone != nil {
 		out = append(out, Finding{
 			Severity: Risk, Title: "one replica only: " + some(names),
-			Why:   fmt.Sprintf("when its broker is down, a partition is too, and when its disk is lost, so are the records (%s)", count(len(alone), "partition")),
+			Why: fmt.Sprintf("when its broker is down, a partition is too, and when its disk is lost, "+
+				"so are the records (%s)", cli.Count(len(alone), "partition")),
 			Cures: []Cure{c.raise(alone, min(config.DefaultReplicas, len(targets)))},
 		})
 	}
 	if names, alone := c.unreplicated(func(t Topic) bool { return t.Internal && c.gainsReplicas(t) }); alone != nil {
 		out = append(out, Finding{
 			Severity: Advice, Title: "the controller is adding replicas to " + some(names),
-			Why:   fmt.Sprintf("%s still %s one replica; until that changes, %s", count(len(alone), "partition"), verbFor(len(alone), "has", "have"), internalRisk),
+			Why: fmt.Sprintf("%s still %s one replica; until that changes, %s",
+				cli.Count(len(alone), "partition"), verbFor(len(alone), "has", "have"), internalRisk),
 			Cures: []Cure{{What: "wait, and stop no broker: it begins ten seconds after a broker joins, and copies ten partitions at a time"}},
 		})
 	}

@@ -42,8 +42,9 @@ func unfinishedRestores(c *Cluster) []Finding {
 	chosen := strings.Join(names[:min(len(names), maxCommandItems)], ",")
 	return []Finding{{
 		Severity: Advice,
-		Title:    fmt.Sprintf("retention is still off for %s: %s", count(len(names), "restored topic"), some(names)),
-		Why:      "no records or tombstones expire until weir restore --finish has run, so the disks can fill",
+		Title: fmt.Sprintf("retention is still off for %s: %s",
+			cli.Count(len(names), "restored topic"), some(names)),
+		Why: "no records or tombstones expire until weir restore --finish has run, so the disks can fill",
 		Cures: []Cure{{
 			What:      "once the consumers have caught up, finish the restore" + inParts(len(names), maxCommandItems),
 			Cost:      "records beyond the old limits are deleted, even unread ones; leave out --execute for a preview",

@@ -62,12 +62,13 @@ func (c *Cluster) RisksWithout(id int32) []string {
 		out = append(out, "not examined: "+what)
 	}
 	if len(offline) > 0 {
-		out = append(out, fmt.Sprintf("%s would be offline: no other replica is in sync: %s", count(len(offline), "partition"), some(offline)))
+		out = append(out, fmt.Sprintf("%s would be offline: no other replica is in sync: %s",
+			cli.Count(len(offline), "partition"), some(offline)))
 	}
 	if len(readOnly) > 0 {
 		out = append(out, fmt.Sprintf(
 			"%s would refuse writes (min.insync.replicas) and show consumers no new records: %s",
-			count(len(readOnly), "partition"), some(readOnly)))
+			cli.Count(len(readOnly), "partition"), some(readOnly)))
 	}
 	out = append(out, c.risksToIntactCopies(id)...)
 	out = append(out, c.lastOfRack(id)...)

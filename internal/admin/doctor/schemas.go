@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 	"weir/internal/registry"
 )
 
@@ -22,14 +23,14 @@ func troubledRegistries(c *Cluster) (out []Finding) {
 	}
 	for _, problem := range slices.Sorted(maps.Keys(brokers)) {
 		out = append(out, Finding{
-			Severity: Risk, Title: "the schema registry is impaired on " + count(len(brokers[problem]), "broker"),
+			Severity: Risk, Title: "the schema registry is impaired on " + cli.Count(len(brokers[problem]), "broker"),
 			Why:   fmt.Sprintf("%s (reported by %s)", escape.Text(problem), some(brokers[problem])),
 			Cures: []Cure{{What: "remove the cause that is named"}},
 		})
 	}
 	if unreadable > 0 {
 		out = append(out, Finding{
-			Severity: Advice, Title: "the schema registry has skipped " + count(unreadable, "unreadable record"),
+			Severity: Advice, Title: "the schema registry has skipped " + cli.Count(unreadable, "unreadable record"),
 			Why:   "any schemas in them are not served; the brokers' logs have the causes",
 			Cures: []Cure{{What: "stop other programs from writing to " + registry.Topic + ", and import the schemas that are missing"}},
 		})
@@ -60,14 +61,14 @@ func registryContent(c *Cluster) (out []Finding) {
 	}
 	if unparsed.Count > 0 {
 		out = append(out, Finding{
-			Severity: Advice, Title: "the schema registry cannot parse " + count(unparsed.Count, "stored version"),
+			Severity: Advice, Title: "the schema registry cannot parse " + cli.Count(unparsed.Count, "stored version"),
 			Why:   "these are served, but new versions are not compared with them: " + listSample(unparsed),
 			Cures: []Cure{{What: "register a corrected version, and soft-delete the old one once no producer uses it"}},
 		})
 	}
 	if unchecked > 0 {
 		out = append(out, Finding{
-			Severity: Advice, Title: "the schema registry has yet to check " + count(unchecked, "stored version"),
+			Severity: Advice, Title: "the schema registry has yet to check " + cli.Count(unchecked, "stored version"),
 			Why:   "a broker parses schemas for only a moment in each run of the doctor",
 			Cures: []Cure{{What: "run the doctor again"}},
 		})

@@ -85,7 +85,7 @@ func slowFailover(c *Cluster) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Severity: Advice, Title: "a setting has turned fast failover off on " + count(len(brokers), "broker"),
+		Severity: Advice, Title: "a setting has turned fast failover off on " + cli.Count(len(brokers), "broker"),
 		Why: some(causes) + "; a timeout in the file counts even with its default value, " +
 			"so a frozen or cut-off node can hold up its partitions for that long instead of about a second",
 		Cures: []Cure{{What: "unless you want Apache Kafka's timing, remove these keys from server.properties on all nodes, and restart them one at a time"}},

@@ -10,6 +10,7 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/base/escape"
 	"weir/internal/base/notice"
+	"weir/internal/cli"
 )
 
 var progressRules = []noticeRule{
@@ -67,7 +68,7 @@ func refineSkip(c *Cluster, n Notice, f *Finding) bool {
 		"it has also skipped offsets %d to at most %d",
 		s.from, s.logStart-1, first, s.to, span(n.AgeMs), s.logStart, s.to-1)
 	if more := len(s.partitions) - 1 + int(s.others); more > 0 {
-		f.Why += "; the same happened on " + count(more, "more partition")
+		f.Why += "; the same happened on " + cli.Count(more, "more partition")
 	}
 	if c.Logs[first].Start >= s.to && len(s.partitions) == 1 {
 		f.Why += "; those have been deleted since"

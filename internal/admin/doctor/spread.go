@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
+	"weir/internal/cli"
 )
 
 const (
@@ -111,7 +112,7 @@ func idleMembers(c *Cluster) (out []Finding) {
 		}
 		f := Finding{Severity: Advice}
 		f.Why = fmt.Sprintf("%d members share %s, which leaves %d without records, such as %s",
-			len(g.Members), count(len(owned), "partition"), len(idle), describeMember(idle[0]))
+			len(g.Members), cli.Count(len(owned), "partition"), len(idle), describeMember(idle[0]))
 		busiest := slices.MaxFunc(g.Members, func(a, b group.Member) int { return len(a.Assigned) - len(b.Assigned) })
 		switch {
 		case len(g.Members) > len(owned):

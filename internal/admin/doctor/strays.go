@@ -16,7 +16,8 @@ func strayFolders(c *Cluster) []Finding {
 		}
 		f := Finding{
 			Severity: Advice,
-			Title:    fmt.Sprintf("broker %d keeps %s in %s that it does not serve", b.ID, cli.Size(strays.Bytes), count(strays.Total, "stray folder")),
+			Title: fmt.Sprintf("broker %d keeps %s in %s that it does not serve",
+				b.ID, cli.Size(strays.Bytes), cli.Count(strays.Total, "stray folder")),
 			Why: "it sets aside records behind damage after a crash, a second copy of a log, and a log that the metadata does not place on it; " +
 				"they may include acknowledged records that no replica serves, so they are never deleted",
 		}

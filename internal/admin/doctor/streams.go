@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/admin/group"
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 )
 
 // notReady is the state of a streams group whose topics do not fit its topology. No other kind of group has it.
@@ -67,7 +68,8 @@ func (c *Cluster) whyUnready(topology []subtopology) (cause, fix string) {
 			if t := c.Topic(info.Topic); t == nil {
 				internal, replicas = append(internal, escape.Name(info.Topic)), max(replicas, int(info.ReplicationFactor))
 			} else if want > 0 && want != len(t.Partitions) {
-				mismatched = append(mismatched, fmt.Sprintf("%s has %s, not %d", t.Name, count(len(t.Partitions), "partition"), want))
+				mismatched = append(mismatched,
+					fmt.Sprintf("%s has %s, not %d", t.Name, cli.Count(len(t.Partitions), "partition"), want))
 			}
 		}
 	}
@@ -79,7 +81,8 @@ func (c *Cluster) whyUnready(topology []subtopology) (cause, fix string) {
 		return "internal topics do not fit the topology: " + distinct(mismatched),
 			"stop the application and reset it with weir streams-application-reset, which deletes its state"
 	case replicas > len(c.Living()):
-		return fmt.Sprintf("internal topics ask for %d replicas, with %s alive: %s", replicas, count(len(c.Living()), "broker"), distinct(internal)),
+		return fmt.Sprintf("internal topics ask for %d replicas, with %s alive: %s",
+				replicas, cli.Count(len(c.Living()), "broker"), distinct(internal)),
 			"lower the application's replication.factor, or start more brokers"
 	case len(internal) > 0:
 		return "internal topics were not created: " + distinct(internal),

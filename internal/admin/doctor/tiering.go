@@ -57,7 +57,7 @@ func lateUploads(c *Cluster) []Finding {
 	}
 	worst := slices.MaxFunc(late, func(a, b Partition) int { return cmp.Compare(c.Remote[a.Name()].WaitMs, c.Remote[b.Name()].WaitMs) })
 	return []Finding{{
-		Severity: Risk, Title: "uploads to remote storage are late on " + count(len(late), "partition"),
+		Severity: Risk, Title: "uploads to remote storage are late on " + cli.Count(len(late), "partition"),
 		Why: fmt.Sprintf("%s cannot leave the local disks; a segment of %s has waited for %s on broker %d",
 			cli.Size(bytes), worst, span(c.Remote[worst.Name()].WaitMs), worst.Leader),
 		Cures: []Cure{

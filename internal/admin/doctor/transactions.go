@@ -8,6 +8,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/txn"
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 )
 
 // longTransaction is the age from which a transaction is reported. Flink keeps one open between two checkpoints.
@@ -57,7 +58,8 @@ func openTransactions(c *Cluster) (out []Finding) {
 		}
 		s, producer := held[0], c.Logs[held[0].Partition].Open
 		f := Finding{
-			Severity: Risk, Title: fmt.Sprintf("%s waits for an open transaction on %s", g, count(len(held), "partition")),
+			Severity: Risk,
+			Title:    fmt.Sprintf("%s waits for an open transaction on %s", g, cli.Count(len(held), "partition")),
 			Why: fmt.Sprintf("with read_committed it cannot pass offset %d of %s, the last stable offset, although the log ends at %d; ",
 				producer.CurrentTxnStartOffset, s.Partition, s.At.End),
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"weir/internal/cli"
 )
 
 // voteless returns the controllers that are not voters: brokers that also have that role, and observers that are no brokers.
@@ -38,7 +40,8 @@ func votelessControllers(c *Cluster) (out []Finding) {
 		}
 		f := Finding{
 			Severity: Advice, Title: fmt.Sprintf("node %d has no vote", id),
-			Why: fmt.Sprintf("%s, but the voters are %v, so the quorum survives the loss of %s", role, voters, count((len(voters)-1)/2, "controller")),
+			Why: fmt.Sprintf("%s, but the voters are %v, so the quorum survives the loss of %s",
+				role, voters, cli.Count((len(voters)-1)/2, "controller")),
 			Cures: []Cure{{What: fmt.Sprintf("if it is to vote, run weir metadata-quorum add-controller on node %d, "+
 				"with its server.properties as --command-config, and --profile if it must log in", id)}},
 		}

@@ -9,8 +9,8 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/topic"
 	"weir/internal/cli"
-	"weir/internal/config"
 	"weir/internal/metadata/policy"
 )
 
@@ -118,12 +118,11 @@ func (p *Plan) planSize(want Topic, have TopicState) {
 		p.refusef(want.At, "topic %[1]s has a replication factor of %[2]d, and replicas are never moved here; "+
 			"first run: weir topic set-replicas %[1]s %[3]d", want.Name, have.Replicas, want.Replicas)
 	}
+	refusal := topic.CheckGrowth(admin.Topic{Name: want.Name})
 	switch {
 	case want.Partitions == 0, want.Partitions == have.Partitions:
-	case admin.InternalContent(want.Name) != "":
-		p.refusef(want.At, "%s holds the brokers' state, and must keep its %d partitions", want.Name, have.Partitions)
-	case want.Name == config.RegistryTopic:
-		p.refusef(want.At, "%s holds the schema registry's schemas, which need a single partition", want.Name)
+	case refusal != nil:
+		p.refusef(want.At, "%v; it must keep its %s", refusal, cli.Count(have.Partitions, "partition"))
 	case want.Partitions < have.Partitions:
 		p.refusef(want.At, "topic %[1]s has %[2]d partitions, and partitions cannot be removed; declare %[2]d, "+
 			"or delete it with all its records: weir topic delete %[1]s", want.Name, have.Partitions)

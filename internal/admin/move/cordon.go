@@ -27,9 +27,12 @@ func (e *Engine) CanCordonDown() bool { return !e.hasNoDrains }
 func (r *runner) cordonLeaving(ctx context.Context) error {
 	return r.whileOwner(ctx, func(s state) error {
 		all, live, err := r.readBrokers(ctx)
+		if err != nil {
+			return err
+		}
 		for _, b := range all {
 			earlier, wasTried := r.cordons[b.ID]
-			if err != nil || !slices.Contains(r.Leaving, b.ID) || wasTried && earlier == nil {
+			if !slices.Contains(r.Leaving, b.ID) || wasTried && earlier == nil {
 				continue
 			}
 			failure := r.cordon(ctx, s, b.ID, chooseAgent(b.ID, live))
@@ -41,7 +44,7 @@ func (r *runner) cordonLeaving(ctx context.Context) error {
 				r.remarkf("broker %d is cordoned now", b.ID)
 			}
 		}
-		return err
+		return nil
 	})
 }
 

@@ -2,7 +2,6 @@ package move
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"weir/internal/admin"
@@ -211,11 +210,9 @@ func (p *Plan) noteLateLeaders(chosen []balance.Partition, drained []int32) {
 	}
 }
 
+// nameBrokers writes the ids without spaces, as --from and --to take them.
 func nameBrokers(ids []int32) string {
-	if len(ids) == 1 {
-		return fmt.Sprintf("broker %d", ids[0])
-	}
-	return "brokers " + cli.Join(ids, ",")
+	return cli.Plural(len(ids), "broker") + " " + cli.Join(ids, ",")
 }
 
 func choosePartitions(c *balance.Cluster, r Request) (chosen []balance.Partition, _ error) {

@@ -16,9 +16,9 @@ import (
 const surveyTimeout = 3 * time.Second
 
 // judgeBrokers judges each edit against the values in force, which other keys and each broker's file may decide.
-func (plan *Change) judgeBrokers(ctx context.Context, c *client.Client) {
+func (plan *Change) judgeBrokers(ctx context.Context, c *client.Client, edits []Edit) {
 	judge := admin.NewJudge(ctx, c, "")
-	for _, edit := range plan.listEffective() {
+	for _, edit := range edits {
 		olds := []string{findInForce(plan.current, edit.Key)}
 		plan.Risks = append(plan.Risks, judge.JudgeFormer(plan.Of, edit.Key, olds[0], edit.Value)...)
 		isShared := find(plan.current, edit.Key).Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig

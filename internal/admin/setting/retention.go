@@ -15,7 +15,7 @@ import (
 const policyKey = "cleanup.policy"
 
 // judgeTopic judges each edit, and says what all of them mean for the topic's records and groups.
-func (plan *Change) judgeTopic(ctx context.Context, c *client.Client) error {
+func (plan *Change) judgeTopic(ctx context.Context, c *client.Client, edits []Edit) error {
 	t, err := admin.DescribeTopic(ctx, c, plan.Of.Name)
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (plan *Change) judgeTopic(ctx context.Context, c *client.Client) error {
 	before := maps.Clone(described)
 	maps.Copy(before, former)
 	after, concernsRetention := maps.Clone(before), false
-	for _, edit := range plan.listEffective() {
+	for _, edit := range edits {
 		value := edit.Value
 		if value == nil && canDelete(edit.Key) {
 			value = findDefault(ctx, c, edit.Key)

@@ -73,17 +73,28 @@ func Plan(
 		plan.Requests = append(plan.Requests, request)
 	}
 	var err error
+	isTopic := of.Type == kmsg.ConfigResourceTypeTopic
 	switch {
-	case of.Type == kmsg.ConfigResourceTypeTopic:
-		err = plan.judgeTopic(ctx, c)
+	case isTopic:
 	case of.Name == "":
 		plan.judgeRules(ctx, c)
 		err = plan.judgeMinimum(ctx, c, source)
-		plan.judgeBrokers(ctx, c)
 	default:
 		plan.judgeScope()
-		plan.judgeBrokers(ctx, c)
 	}
+	var effective []Edit
+	for i, edit := range edits {
+		isReset := plan.Requests[i].Value == nil // judgeMinimum may have replaced a reset
+		if isReset && isInherited(find(current, edit.Key), of) {
+			plan.Notef("The key %s is not set for %s, so its value stays.", edit.Key, plan.Subject())
+			continue
+		}
+		effective = append(effective, edit)
+	}
+	if isTopic {
+		return plan, plan.judgeTopic(ctx, c, effective)
+	}
+	plan.judgeBrokers(ctx, c, effective)
 	return plan, err
 }
 
@@ -95,18 +106,6 @@ func (plan *Change) judgeScope() {
 			plan.Warnf(admin.RiskNoEffect, "%s counts only for the whole cluster. Set it for all brokers.", k.Name)
 		}
 	}
-}
-
-// listEffective returns the edits without the resets of keys that are not set, for which it adds a note.
-func (plan *Change) listEffective() (edits []Edit) {
-	for i, edit := range plan.edits {
-		if plan.Requests[i].Value == nil && isInherited(find(plan.current, edit.Key), plan.Of) {
-			plan.Notef("The key %s is not set for %s, so its value stays.", edit.Key, plan.Subject())
-			continue
-		}
-		edits = append(edits, edit)
-	}
-	return edits
 }
 
 // Subject returns "topic orders", "broker 1" or "all brokers".

@@ -24,16 +24,24 @@ type Growth struct {
 	Idle []*group.Status
 }
 
+// CheckGrowth refuses a topic whose number of partitions must not change.
+func CheckGrowth(t admin.Topic) error {
+	if err := refuseInternal(t); err != nil {
+		return err
+	}
+	if t.Name == config.RegistryTopic {
+		return admin.Refusef("%s holds the schema registry's schemas, which need a single partition", t.Name)
+	}
+	return nil
+}
+
 // PlanGrowth plans raising a topic's partitions to a total. With leaveGroups, no group gets offsets.
 func PlanGrowth(ctx context.Context, c *client.Client, t admin.Topic, total int32, leaveGroups bool) (*Growth, error) {
-	if err := refuseInternal(t); err != nil {
+	if err := CheckGrowth(t); err != nil {
 		return nil, err
 	}
 	plan := &Growth{Topic: t.Name, From: int32(len(t.Partitions)), To: total}
-	switch {
-	case t.Name == config.RegistryTopic:
-		return nil, admin.Refusef("%s holds the schema registry's schemas, which need a single partition", t.Name)
-	case total <= plan.From:
+	if total <= plan.From {
 		return nil, admin.Refusef("the total must be more than %d: partitions cannot be removed", plan.From)
 	}
 	err := admin.AddPartitions(ctx, c, t.Name, total, true)

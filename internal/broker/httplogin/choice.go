@@ -57,7 +57,8 @@ func (c Choice) rank(l network.Listener) (rank int) {
 		l.Security.RequiresLogin(), worksOverHTTP(l.Security), l.Security.TLS != nil, l.Name != c.InterBroker,
 	}
 	for _, good := range byImportance {
-		if rank *= 2; good {
+		rank *= 2
+		if good {
 			rank++
 		}
 	}

@@ -72,13 +72,6 @@ func planReplication(r *web.Request) (*web.Change, error) {
 	return change, nil
 }
 
-// renderNoSpare warns if writes need every replica.
-func renderNoSpare(factor, minISR int) g.Node {
-	return g.If(factor <= minISR, ui.Notice(ui.Warn, "No replica to spare", h.P(ui.Textf(
-		"With %s and min.insync.replicas=%d, writes fail while any one replica is down.",
-		ui.Count(factor, "replica"), minISR))))
-}
-
 func renderMoves(c *balance.Cluster, moves []balance.Move) g.Node {
 	racks := map[int32]string{}
 	for _, b := range c.Brokers {

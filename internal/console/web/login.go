@@ -59,7 +59,8 @@ func (id *Identity) WatchLogin(issuer Issuer, ended func()) {
 
 // Revoke ends an identity whose login is watched. Unlike Close, it lets no background work clean up.
 func (id *Identity) Revoke() {
-	if id.revoked.Swap(true) {
+	wasRevoked := id.revoked.Swap(true)
+	if wasRevoked {
 		return
 	}
 	id.disconnect()

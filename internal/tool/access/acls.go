@@ -69,7 +69,7 @@ func AddACLs(ctx context.Context, s *short.Session, permission string, sel Selec
 	if permission == "DENY" && reachesOtherTopics(wanted) {
 		s.Warnf(otherTopicsWarning)
 	}
-	if err := s.ConfirmRisks(ctx, plan.Risks, "add %s", short.Count(len(plan.Missing), "ACL")); err != nil {
+	if err := s.ConfirmRisks(ctx, plan.Risks, "add %s", cli.Count(len(plan.Missing), "ACL")); err != nil {
 		return err
 	}
 	if err := plan.Apply(ctx, s.Client, judge); err != nil {
@@ -80,7 +80,7 @@ func AddACLs(ctx context.Context, s *short.Session, permission string, sel Selec
 		s.Reportf("These ACLs exist already.")
 		return nil
 	}
-	s.Reportf("Added %s.", short.Count(len(plan.Missing), "ACL"))
+	s.Reportf("Added %s.", cli.Count(len(plan.Missing), "ACL"))
 	return nil
 }
 
@@ -124,24 +124,24 @@ func DeleteACLs(ctx context.Context, s *short.Session, permission string, sel Se
 	if permission == "ALLOW" && reachesOtherTopics(sel.Resources) {
 		s.Warnf(otherTopicsWarning)
 	}
-	if err := s.Confirm(ctx, "delete %s", short.Count(len(selected), "ACL")); err != nil {
+	if err := s.Confirm(ctx, "delete %s", cli.Count(len(selected), "ACL")); err != nil {
 		return err
 	}
 	if err := plan.Apply(ctx, s.Client, judge); err != nil {
 		return explainRefusal(err, "ALTER")
 	}
 	awaitACLs(ctx, s, selected, len(selected))
-	s.Reportf("Deleted %s.", short.Count(len(selected), "ACL"))
+	s.Reportf("Deleted %s.", cli.Count(len(selected), "ACL"))
 	isOthers := func(b admin.Binding) bool { return b.Principal != selected[0].Principal }
 	if kept := subtract(slices.DeleteFunc(current, isOthers), selected); len(kept) > 0 {
-		s.Hint("%s keeps %s; weir acl explain says what is allowed now", sel.Principal, short.Count(len(kept), "ACL"))
+		s.Hint("%s keeps %s; weir acl explain says what is allowed now", sel.Principal, cli.Count(len(kept), "ACL"))
 	}
 	return nil
 }
 
 // awaitACLs waits until the listing lacks a number of the changed ACLs, for the next command of a script.
 func awaitACLs(ctx context.Context, s *short.Session, changed []admin.Binding, absent int) {
-	short.Await(ctx, func() bool {
+	admin.Await(ctx, func() bool {
 		now, err := admin.AllACLs(ctx, s.Client)
 		return err != nil || len(subtract(changed, now)) == absent
 	})

@@ -121,11 +121,11 @@ func alterQuotas(ctx context.Context, s *short.Session, entity Entity, changes [
 	if err := plan.Apply(ctx, s.Client); err != nil {
 		return explainRefusal(err, "ALTER_CONFIGS")
 	}
-	short.Await(ctx, func() bool {
+	admin.Await(ctx, func() bool {
 		now, err := admin.ReadLimits(ctx, s.Client, entity)
 		isPending := func(c admin.QuotaEdit) bool { return now[c.Key] != c.Value }
 		return err != nil || !slices.ContainsFunc(changes, isPending)
 	})
-	s.Reportf("Changed %s.", short.Count(changed, "quota"))
+	s.Reportf("Changed %s.", cli.Count(changed, "quota"))
 	return nil
 }

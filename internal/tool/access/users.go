@@ -169,7 +169,7 @@ func DeleteUsers(ctx context.Context, s *short.Session, names []string, purge bo
 		s.Hint("--purge deletes them too")
 	}
 	s.Warn(plan.Risks)
-	if err := s.Confirm(ctx, "delete %s", short.Count(len(users), "user")); err != nil {
+	if err := s.Confirm(ctx, "delete %s", cli.Count(len(users), "user")); err != nil {
 		return err
 	}
 	err = plan.Apply(ctx, s.Client, judge, func(name string) {
@@ -185,7 +185,7 @@ func DeleteUsers(ctx context.Context, s *short.Session, names []string, purge bo
 
 // awaitMechanisms lets the next command of a script see the change.
 func awaitMechanisms(ctx context.Context, s *short.Session, name string, count int) {
-	short.Await(ctx, func() bool {
+	admin.Await(ctx, func() bool {
 		users, err := readUsers(ctx, s, name)
 		return err != nil || len(users[name]) == count
 	})

@@ -50,7 +50,7 @@ func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) 
 	case o.Check, len(plan.Changes)+len(plan.Conflicts) == 0:
 		s.Reportf("The cluster matches the files.")
 		if plan.Uncompared > 0 {
-			s.Reportf("%s could not be compared.", short.Count(plan.Uncompared, "password"))
+			s.Reportf("%s could not be compared.", cli.Count(plan.Uncompared, "password"))
 		}
 		return nil
 	}
@@ -80,9 +80,9 @@ func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) 
 		return err
 	}
 	if plan.HasDrift() {
-		s.Reportf("Made %s.", short.Count(len(plan.Changes), "change"))
+		s.Reportf("Made %s.", cli.Count(len(plan.Changes), "change"))
 	} else {
-		s.Reportf("Stored %s again. All else matches the files.", short.Count(len(plan.Changes), "password"))
+		s.Reportf("Stored %s again. All else matches the files.", cli.Count(len(plan.Changes), "password"))
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func confirm(ctx context.Context, s *short.Session, spec *manifest.Spec, o Optio
 	if risky == 0 && !s.DryRun {
 		return nil
 	}
-	err := s.Confirm(ctx, "accept %s", short.Count(risky, "risky change"))
+	err := s.Confirm(ctx, "accept %s", cli.Count(risky, "risky change"))
 	if err != nil || s.Yes {
 		return err
 	}

@@ -24,7 +24,6 @@ import (
 	"weir/internal/mirror/source/connect"
 	"weir/internal/tier/store"
 	"weir/internal/tool/internal/backupcli"
-	"weir/internal/tool/internal/short"
 )
 
 // retryDelay is the longest wait after a failed run, so that a daily backup does not lose a day.
@@ -257,7 +256,7 @@ func (s *session) report(result *capture.Result, took time.Duration) {
 		s.Printf("Began a new backup in %s.\n", s.repository)
 	}
 	s.Printf("Point %d at %s has %s, %s and %s. Copied %s in %v.\n", p.Number, backupcli.FormatTime(p.Time),
-		short.Count(p.TopicCount, "topic"), short.Count(len(p.Groups), "group"), cli.Size(p.Bytes),
+		cli.Count(p.TopicCount, "topic"), cli.Count(len(p.Groups), "group"), cli.Size(p.Bytes),
 		cli.Size(result.CopiedBytes), took.Round(time.Millisecond))
 	for _, note := range result.Notes {
 		s.Println(note)

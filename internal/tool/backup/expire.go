@@ -13,7 +13,6 @@ import (
 	"weir/internal/cli"
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/internal/short"
 )
 
 // cleanup says what expiry may delete of a failed run's chunks.
@@ -69,7 +68,7 @@ func (s *session) expire(ctx context.Context, c *source.Client, newest *backup.P
 
 func (s *session) reportExpiry(expiry backup.Expiry) {
 	if expiry.Points > 0 {
-		s.Printf("Deleted %s and %s.\n", short.Count(expiry.Points, "old point"), cli.Size(expiry.Bytes))
+		s.Printf("Deleted %s and %s.\n", cli.Count(expiry.Points, "old point"), cli.Size(expiry.Bytes))
 	} else if expiry.Bytes > 0 {
 		s.Printf("Deleted %s that no point needs.\n", cli.Size(expiry.Bytes))
 	}

@@ -110,9 +110,9 @@ func showPoint(s *short.Session, p *backup.Point) error {
 	if err := s.Print(topics); err != nil {
 		return err
 	}
-	s.Reportf("It also has %s, %s, %s, %s and %s.", short.Count(len(p.Groups), "group"),
-		short.Count(len(p.Settings), "setting"), short.Count(len(p.ACLs), "ACL"),
-		short.Count(len(p.Quotas), "quota"), short.Count(len(p.Users), "SCRAM credential"))
+	s.Reportf("It also has %s, %s, %s, %s and %s.", cli.Count(len(p.Groups), "group"),
+		cli.Count(len(p.Settings), "setting"), cli.Count(len(p.ACLs), "ACL"),
+		cli.Count(len(p.Quotas), "quota"), cli.Count(len(p.Users), "SCRAM credential"))
 	s.Reportf("To list them, add --show offsets, --show settings or --show acls.")
 	reportGaps(s, p)
 	return nil

@@ -11,7 +11,6 @@ import (
 	"weir/internal/backup"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/backupcli"
-	"weir/internal/tool/internal/short"
 )
 
 // Verify reads all that the chosen points need, and fails if any of it is damaged.
@@ -48,11 +47,11 @@ func Verify(ctx context.Context, e *cli.Env, o ReadOptions) error {
 			cli.Some(incomplete))
 	}
 	if len(v.Findings) == 0 {
-		e.Printf("Verified %s and %s: nothing is damaged.\n", short.Count(len(v.Points), "point"), cli.Size(v.Bytes))
+		e.Printf("Verified %s and %s: nothing is damaged.\n", cli.Count(len(v.Points), "point"), cli.Size(v.Bytes))
 		return nil
 	}
 	reportFindings(e, o.Place, v)
-	return cli.Failf("Found %s.", short.Count(len(v.Findings), "damaged or missing object"))
+	return cli.Failf("Found %s.", cli.Count(len(v.Findings), "damaged or missing object"))
 }
 
 func choosePoints(ctx context.Context, r *backup.Repository, c backupcli.Choice) ([]backup.Listed, error) {

@@ -153,7 +153,7 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 		s.Reportf("Broker %d is drained, and leads no partition.", id)
 	default:
 		s.Reportf("Broker %d is drained, and leads only %s that no other broker can lead.",
-			id, short.Count(left.Leads, "partition"))
+			id, cli.Count(left.Leads, "partition"))
 	}
 	if isUp(d.Brokers, id) {
 		s.Reportf("%s", admin.StopAdvice)
@@ -214,7 +214,7 @@ func showPreview(s *short.Session, brokers []admin.Broker, p admin.DrainPreview)
 
 // awaitOrigin lets the next command of a script see the change.
 func awaitOrigin(ctx context.Context, d *admin.Drainer, want drain.Origin) {
-	short.Await(ctx, func() bool {
+	admin.Await(ctx, func() bool {
 		err := d.Refresh(ctx)
 		return err != nil || d.Drained[d.Broker] == want
 	})
@@ -241,7 +241,7 @@ func awaitHandover(
 		if len(left.HandsOver) == 0 {
 			return left, nil
 		}
-		pending := short.Count(len(left.HandsOver), "partition")
+		pending := cli.Count(len(left.HandsOver), "partition")
 		if !time.Now().Before(deadline) {
 			return left, fail(fmt.Sprintf("has yet to hand over %s: %s", pending, cli.Some(left.HandsOver)))
 		}

@@ -113,7 +113,8 @@ func Info(ctx context.Context, s *short.Session) error {
 		return s.Print(cli.Table{Columns: []string{"clusterId", "topics", "partitions", "brokers"}, Rows: [][]any{row}})
 	}
 	s.Printf("Cluster %s: %s, %s, %s\n\n",
-		o.id, short.Count(len(o.brokers.Rows), "broker"), short.Count(o.topics, "topic"), short.Count(o.partitions, "partition"))
+		o.id, cli.Count(len(o.brokers.Rows), "broker"), cli.Count(o.topics, "topic"),
+		cli.Count(o.partitions, "partition"))
 	return s.Print(o.brokers)
 }
 

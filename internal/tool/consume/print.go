@@ -15,7 +15,6 @@ import (
 	"weir/internal/admin/schemas"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
-	"weir/internal/tool/internal/short"
 )
 
 // maxReported bounds the undecodable records that are named one by one.
@@ -176,10 +175,10 @@ func (p *printer) warnOnce(at place, warning error) {
 // summarize says what the output alone does not show.
 func (p *printer) summarize(complete bool) {
 	if p.aborted > 0 {
-		p.env.Hint("the output has %s of aborted transactions", short.Count(p.aborted, "record"))
+		p.env.Hint("the output has %s of aborted transactions", cli.Count(p.aborted, "record"))
 	}
 	if p.pending > 0 {
-		p.env.Hint("the output has %s whose transaction may still abort", short.Count(p.pending, "record"))
+		p.env.Hint("the output has %s whose transaction may still abort", cli.Count(p.pending, "record"))
 	}
 	if complete && p.printed == 0 && p.env.Live {
 		p.env.Hint("no records were found; --follow waits for new ones")

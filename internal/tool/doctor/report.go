@@ -7,7 +7,6 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/doctor"
 	"weir/internal/cli"
-	"weir/internal/tool/internal/short"
 )
 
 // colours of a terminal by severity.
@@ -25,8 +24,9 @@ func report(e *cli.Env, c *doctor.Cluster, found []doctor.Finding) {
 	if c.ControllersOnly {
 		e.Printf("cluster %s: controllers only\n", c.ID)
 	} else {
-		e.Printf("cluster %s: %d of %s alive%s, %s, %s\n", c.ID, len(c.Living()), short.Count(len(c.Brokers), "broker"), unreached(c),
-			short.Count(len(c.Topics), "topic"), short.Count(partitions, "partition"))
+		e.Printf("cluster %s: %d of %s alive%s, %s, %s\n",
+			c.ID, len(c.Living()), cli.Count(len(c.Brokers), "broker"), unreached(c),
+			cli.Count(len(c.Topics), "topic"), cli.Count(partitions, "partition"))
 	}
 	if len(found) == 0 {
 		e.Printf("\nNothing is wrong that can be seen from outside.\n")

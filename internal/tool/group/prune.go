@@ -67,7 +67,7 @@ func (a Abandoned) deleteAt(ctx context.Context, s *short.Session, now time.Time
 	}
 	when := amount.DescribeTime(since, time.Now())
 	if used := len(chosen) - len(p.unused); used > 0 {
-		s.Errorf("Keeping %s with a commit or a member since %s.", short.Count(used, "group"), when)
+		s.Errorf("Keeping %s with a commit or a member since %s.", cli.Count(used, "group"), when)
 	}
 	chosen = p.keepUnused(chosen)
 	if len(chosen) == 0 {
@@ -77,7 +77,7 @@ func (a Abandoned) deleteAt(ctx context.Context, s *short.Session, now time.Time
 		return err
 	}
 	s.Errorf("These groups have had no member and no commit since %s.", when)
-	if err := s.Confirm(ctx, "delete %s and all offsets", short.Count(len(chosen), "group")); err != nil {
+	if err := s.Confirm(ctx, "delete %s and all offsets", cli.Count(len(chosen), "group")); err != nil {
 		return err
 	}
 	return p.deleteInBatches(ctx, chosen, cmp.Or(a.batchSize, deletionsAtOnce))
@@ -106,7 +106,7 @@ func (a Abandoned) selectEmpty(s *short.Session, all []group.Listed) []group.Lis
 		return false
 	})
 	if running > 0 {
-		s.Errorf("Keeping %s with members.", short.Count(running, "group"))
+		s.Errorf("Keeping %s with members.", cli.Count(running, "group"))
 	} else if len(chosen) == 0 {
 		s.Hint("--match is a regular expression for the whole id, in which .* stands for any text")
 	}
@@ -173,16 +173,16 @@ func (p *pruning) deleteInBatches(ctx context.Context, chosen []group.Listed, si
 		}
 	}
 	p.Status("")
-	p.Reportf("Deleted %s.", short.Count(o.deleted, "group"))
+	p.Reportf("Deleted %s.", cli.Count(o.deleted, "group"))
 	if o.kept > 0 {
-		p.Errorf("Kept %s that came into use after the preview.", short.Count(o.kept, "group"))
+		p.Errorf("Kept %s that came into use after the preview.", cli.Count(o.kept, "group"))
 	}
 	if err != nil {
 		p.Hint("the same command deletes the rest")
 		return err
 	}
 	if o.refused > 0 {
-		return cli.Wrap(short.Count(o.refused, "group")+" could not be deleted; ", o.firstRefusal)
+		return cli.Wrap(cli.Count(o.refused, "group")+" could not be deleted; ", o.firstRefusal)
 	}
 	return nil
 }

@@ -170,11 +170,11 @@ func (o Options) Describe(ctx context.Context, s *short.Session, ids []string) e
 func explainLag(s *short.Session, g *group.Status) {
 	if lost := g.Lost(); lost > 0 {
 		s.Printf("The group has lost %s to deletion; weir doctor says how to go on.\n",
-			short.Count(lost, "unread record"))
+			cli.Count(lost, "unread record"))
 	}
 	if n, records := g.Uncommitted(); n > 0 {
 		s.Printf("The lag leaves out %s in %s without an offset.\n",
-			short.Count(records, "record"), short.Count(n, "partition"))
+			cli.Count(records, "record"), cli.Count(n, "partition"))
 	}
 	var skipped int64
 	for _, at := range g.Positions {
@@ -182,7 +182,7 @@ func explainLag(s *short.Session, g *group.Status) {
 	}
 	if skipped > 0 {
 		s.Printf("The lag leaves out %s of transaction markers, aborted records or compacted records.\n",
-			short.Count(skipped, "offset"))
+			cli.Count(skipped, "offset"))
 	}
 	if len(g.Unused) > 0 {
 		s.Printf("The lag includes restored copies that the group has not used: %s.\n", cli.Some(g.Unused))

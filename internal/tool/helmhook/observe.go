@@ -98,7 +98,8 @@ func (r *release) readNode(ctx context.Context, ip string) (n *node, problem str
 		}
 	}
 	code, body, err := get(ctx, r.client, "http://"+address+"/insyncz")
-	switch n.inSync = code == http.StatusOK; {
+	n.inSync = code == http.StatusOK
+	switch {
 	case err != nil:
 		return nil, err.Error()
 	case !n.hasLeader:

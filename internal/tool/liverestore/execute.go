@@ -16,7 +16,6 @@ import (
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/tool/internal/backupcli"
-	"weir/internal/tool/internal/short"
 )
 
 func (s *session) execute(ctx context.Context) error {
@@ -37,7 +36,7 @@ func (s *session) execute(ctx context.Context) error {
 	if err != nil {
 		return s.explainFailure(ctx, context.Cause(serving))
 	}
-	s.Printf("\nRestored %s from point %d.\n", short.Count(len(s.plan.Topics), "topic"), s.point.Number)
+	s.Printf("\nRestored %s from point %d.\n", cli.Count(len(s.plan.Topics), "topic"), s.point.Number)
 	if !s.o.Until.IsZero() {
 		s.Printf("The records from %s on were left out.\n", s.o.Until.UTC().Format(time.RFC3339Nano))
 	}

@@ -19,7 +19,6 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/backupcli"
-	"weir/internal/tool/internal/short"
 )
 
 type target = restoreplan.Topic
@@ -289,7 +288,7 @@ func (s *session) explainTaken(ctx context.Context, names []string) error {
 	case err != nil:
 		return withHint(fmt.Errorf("%w, whose records cannot be counted: %w", refusal, err), hint)
 	case count > 0:
-		return withHint(fmt.Errorf("%w, with up to %s", refusal, short.Count(count, "record")), hint)
+		return withHint(fmt.Errorf("%w, with up to %s", refusal, cli.Count(count, "record")), hint)
 	}
 	return withHint(fmt.Errorf("%w, without records", refusal), takenNameHint+
 		"; if a client has created it again, stop that client, and delete the topic if it is still empty")

@@ -13,7 +13,6 @@ import (
 	"weir/internal/backup/restoreplan"
 	"weir/internal/cli"
 	"weir/internal/metadata/hold"
-	"weir/internal/tool/internal/short"
 )
 
 // retention is what one topic gets back.
@@ -55,7 +54,7 @@ func (s *session) restoreRetentions(ctx context.Context, held []heldTopic) error
 			return err
 		}
 	}
-	s.Printf("Finished the restore of %s.\n", short.Count(finished, "topic"))
+	s.Printf("Finished the restore of %s.\n", cli.Count(finished, "topic"))
 	return nil
 }
 
@@ -146,7 +145,7 @@ func (s *session) previewRetentions(ctx context.Context, changes []retention) er
 func (s *session) warnOfLoss(g *group.Status, kept group.Offsets) {
 	if loss := g.PredictLoss(kept); loss.Deleted > 0 {
 		s.Warnf("group %q could lose up to %s in %s.",
-			g.ID, short.Count(loss.Deleted+loss.Skipped, "unread record"), cli.Some(loss.Partitions))
+			g.ID, cli.Count(loss.Deleted+loss.Skipped, "unread record"), cli.Some(loss.Partitions))
 	}
 }
 

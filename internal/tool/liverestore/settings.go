@@ -24,7 +24,7 @@ import (
 func (s *session) previewSettings(ctx context.Context) error {
 	p := s.point
 	s.Printf("Afterwards the cluster gets %s, %s and %s. The values that it has stay.\n",
-		short.Count(len(p.Settings), "setting"), short.Count(len(p.Quotas), "quota"), short.Count(len(p.ACLs), "ACL"))
+		cli.Count(len(p.Settings), "setting"), cli.Count(len(p.Quotas), "quota"), cli.Count(len(p.ACLs), "ACL"))
 	var users []string
 	for _, u := range p.Users {
 		users = append(users, strconv.Quote(u.Name))

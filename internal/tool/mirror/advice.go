@@ -14,7 +14,6 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
-	"weir/internal/tool/internal/short"
 )
 
 // contactAdvice says what to check when the brokers cannot use the source.
@@ -56,7 +55,7 @@ func selectionNotes(link *mirror.Link, topics []survey.Topic) (notes []string) {
 	}
 	if unselected != nil {
 		notes = append(notes, fmt.Sprintf("the link goes on copying %s that it no longer selects, such as %s; end or delete a mirror to stop that",
-			short.Count(len(unselected), "topic"), unselected[0]))
+			cli.Count(len(unselected), "topic"), unselected[0]))
 	}
 	if link.Closed && countActive(topics) > 0 {
 		notes = append(notes, "a promotion or failover has closed the link, so it copies no new topics and no ACLs")

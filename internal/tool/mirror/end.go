@@ -124,9 +124,9 @@ func (s *session) cancel(ctx context.Context, o cutover.Options) error {
 			return err
 		}
 	}
-	s.Reportf("Cancelled. Link %s goes on mirroring %s.", link.Name, short.Count(len(report.Topics)-ended, "topic"))
+	s.Reportf("Cancelled. Link %s goes on mirroring %s.", link.Name, cli.Count(len(report.Topics)-ended, "topic"))
 	if ended > 0 {
-		s.Reportf("It was too late for %s, which can be written here.", short.Count(ended, "topic"))
+		s.Reportf("It was too late for %s, which can be written here.", cli.Count(ended, "topic"))
 	}
 	return nil
 }
@@ -147,12 +147,12 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 	}
 	if s.o.Action == Promote {
 		s.Reportf("\nStop the producers and consumers on the source. Once it has had no new records for %s and all are copied, %s will take writes here.",
-			s.o.Quiet, short.Count(n, "topic"))
+			s.o.Quiet, cli.Count(n, "topic"))
 		s.reportGroups(link, report.Link)
 		s.announcePreview("promote")
 		return nil
 	}
-	s.Reportf("\n%s will stop copying and take writes here.", short.Count(n, "topic"))
+	s.Reportf("\n%s will stop copying and take writes here.", cli.Count(n, "topic"))
 	s.reportLosses(report, "will be")
 	s.reportGroups(link, report.Link)
 	if s.sourceResponds(link) {
@@ -238,7 +238,8 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report, missed []str
 	if n := countEnded(report); n < len(report.Topics) {
 		s.Reportf("\nTopics that take writes: %d of %d.", n, len(report.Topics))
 	} else {
-		s.Reportf("\nDone: %s of link %s can be written. Point the clients at this cluster.", short.Count(n, "topic"), link.Name)
+		s.Reportf("\nDone: %s of link %s can be written. Point the clients at this cluster.",
+			cli.Count(n, "topic"), link.Name)
 	}
 	s.printNotes(survey.Omissions(report.Link))
 	missed = append(missed, report.ListMissingHeads()...)
@@ -249,7 +250,9 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report, missed []str
 	}
 	for _, t := range report.Topics {
 		if t.Overrun > 0 {
-			missed = append(missed, fmt.Sprintf("%s: the source got %s after the cut, from a producer that had not stopped", t.Name, short.Count(t.Overrun, "record")))
+			missed = append(missed,
+				fmt.Sprintf("%s: the source got %s after the cut, from a producer that had not stopped",
+					t.Name, cli.Count(t.Overrun, "record")))
 		}
 	}
 	if s.warnOfFirst(missed); missed != nil {
@@ -296,12 +299,13 @@ func (s *session) reportLosses(report cutover.Report, tense string) {
 			}
 		}
 	}
-	s.Reportf("Missing here: %s that the source was seen to have, and all that it took after the last contact.", short.Count(missing, "record"))
+	s.Reportf("Missing here: %s that the source was seen to have, and all that it took after the last contact.",
+		cli.Count(missing, "record"))
 	if unknown > 0 {
-		s.Reportf("For %s the source's end is not known.", short.Count(unknown, "partition"))
+		s.Reportf("For %s the source's end is not known.", cli.Count(unknown, "partition"))
 	}
 	if unlisted > 0 {
-		s.Reportf("For %s it is not known which transactions were open.", short.Count(unlisted, "partition"))
+		s.Reportf("For %s it is not known which transactions were open.", cli.Count(unlisted, "partition"))
 	}
 	s.warnOfSkippedInputs(report)
 	splits := report.Splits()

@@ -15,7 +15,6 @@ import (
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
-	"weir/internal/tool/internal/short"
 )
 
 func (s *session) create(ctx context.Context) error {
@@ -75,7 +74,7 @@ func (s *session) checkLogin(ctx context.Context, link mirror.Link) error {
 	}
 	if err == nil {
 		defer c.Close()
-		_, err = client.Send[*kmsg.MetadataResponse](ctx, c, "metadata", &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
+		_, err = client.Send[*kmsg.MetadataResponse](ctx, c, "metadata", client.BrokersRequest())
 	}
 	if errors.Is(err, kerr.SaslAuthenticationFailed) {
 		return withHint(fmt.Errorf("the source rejects the new credentials: %w", err), "nothing was changed; correct --source-command-config")
@@ -227,8 +226,8 @@ func (s *session) reportStart(ctx context.Context) error {
 	if records, _ := s.view.KnownLag(topics...); records >= 0 {
 		lag = cli.Count(records, "record")
 	}
-	s.Reportf("It mirrors %s with %s; the lag is %s.", short.Count(countActive(topics), "topic"),
-		short.Count(sum.Partitions, "partition"), lag)
+	s.Reportf("It mirrors %s with %s; the lag is %s.", cli.Count(countActive(topics), "topic"),
+		cli.Count(sum.Partitions, "partition"), lag)
 	if status.Matched == 0 && status.Topics.Problem.Cause == "" {
 		s.Errorf("The selection %s matches no topic that the link may describe on the source. Later ones will be mirrored.",
 			cli.Quote(selection(link.Topics, link.ExcludeTopics)))
@@ -279,7 +278,7 @@ func (s *session) delete(ctx context.Context) error {
 	}
 	topics := s.view.Mirrors(link.Name)
 	if n := countActive(topics); n > 0 {
-		return withHint(fmt.Errorf("link %s still mirrors %s", link.Name, short.Count(n, "topic")),
+		return withHint(fmt.Errorf("link %s still mirrors %s", link.Name, cli.Count(n, "topic")),
 			"to keep them, --promote or --failover first; otherwise --pause the link and delete them")
 	}
 	s.Reportf("Link %s from %s will be deleted with its credentials. No topic is deleted.", link.Name, link.Bootstrap)

@@ -40,7 +40,7 @@ func (s *session) pause(ctx context.Context) error {
 	if err := s.change(ctx, changes); err != nil {
 		return err
 	}
-	s.Reportf("Paused %s.", short.Count(len(changes), "topic"))
+	s.Reportf("Paused %s.", cli.Count(len(changes), "topic"))
 	return nil
 }
 
@@ -116,7 +116,7 @@ func (s *session) resume(ctx context.Context) error {
 	if link.Paused {
 		s.Reportf("Resumed link %s.", link.Name)
 	} else {
-		s.Reportf("Resumed %s.", short.Count(len(changes), "topic"))
+		s.Reportf("Resumed %s.", cli.Count(len(changes), "topic"))
 	}
 	if slices.ContainsFunc(topics, func(t survey.Topic) bool { return slices.ContainsFunc(t.Partitions, cutover.HasGap) }) && !s.o.AcceptGaps {
 		s.Hint("a partition whose tombstones the source may have removed stops again; --accept-gaps lets it continue without them")

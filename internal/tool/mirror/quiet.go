@@ -8,8 +8,8 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/base/clock"
+	"weir/internal/cli"
 	"weir/internal/mirror/cutover"
-	"weir/internal/tool/internal/short"
 )
 
 // checkQuiet refuses a plan if one of the topics that it would truncate gets a record within the quiet period.
@@ -36,7 +36,8 @@ func (s *session) checkQuiet(ctx context.Context, plan []cutover.Reversal) error
 			}
 		}
 		if s.warnOfFirst(written); written != nil {
-			return withHint(fmt.Errorf("clients still write to %s here, so nothing was changed", short.Count(len(written), "topic")),
+			return withHint(fmt.Errorf("clients still write to %s here, so nothing was changed",
+				cli.Count(len(written), "topic")),
 				s.directionAdvice()+"; otherwise stop the producers here, and run the command again")
 		}
 	}

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
-	"weir/internal/tool/internal/short"
 )
 
 // rejoin undoes a failover. It is not a case of reverse, because nothing that is stored shows where the clients are: swapping the
@@ -37,7 +37,7 @@ func (s *session) rejoin(ctx context.Context) error {
 		return withHint(errors.New("no topic has failed over from this source"), "promoted topics rejoin only if --topics names them in full")
 	}
 	if n := selected - len(plan); n > 0 {
-		s.Reportf("Left out: %s, promoted or copied from another cluster.", short.Count(n, "topic"))
+		s.Reportf("Left out: %s, promoted or copied from another cluster.", cli.Count(n, "topic"))
 	}
 	link := old.Next()
 	link.Closed, link.Paused, link.Source = false, false, mirror.Source{}

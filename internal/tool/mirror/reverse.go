@@ -69,7 +69,8 @@ func (s *session) truncateAndMirror(ctx context.Context, link mirror.Link, plan 
 	tails, err := s.readTails(ctx, plan)
 	if !s.o.Execute {
 		if len(tails) == 0 && err == nil {
-			s.Reportf("The %s is complete: link %s mirrors %s from %s.", noun, link.Name, short.Count(len(plan), "topic"), link.Bootstrap)
+			s.Reportf("The %s is complete: link %s mirrors %s from %s.",
+				noun, link.Name, cli.Count(len(plan), "topic"), link.Bootstrap)
 			return nil
 		}
 		return short.Failures(s.previewReverse(&link, len(plan), tails), err, s.checkTails(tails))
@@ -93,7 +94,7 @@ func (s *session) truncateAndMirror(ctx context.Context, link mirror.Link, plan 
 	if err := short.Failures(s.Print(table), s.explain(report, err)); err != nil {
 		return err
 	}
-	s.Reportf("\n%s %s: link %s now mirrors from %s.", verb, short.Count(len(plan), "topic"), link.Name, link.Bootstrap)
+	s.Reportf("\n%s %s: link %s now mirrors from %s.", verb, cli.Count(len(plan), "topic"), link.Name, link.Bootstrap)
 	s.Reportf("weir dump-log reads the dropped records, which are deleted after %d days.", salvage.Retention/(24*time.Hour))
 	return nil
 }
@@ -157,7 +158,8 @@ func (s *session) checkRefusals(plan []cutover.Reversal) error {
 		}
 	}
 	if s.warnOfFirst(refusals); refusals != nil {
-		return withHint(fmt.Errorf("%s cannot mirror from the other cluster, and nothing was changed", short.Count(len(refusals), "topic")),
+		return withHint(fmt.Errorf("%s cannot mirror from the other cluster, and nothing was changed",
+			cli.Count(len(refusals), "topic")),
 			"check that --bootstrap-server names the cluster that the clients do not use; --topics chooses among the topics")
 	}
 	return nil
@@ -231,9 +233,10 @@ func (s *session) previewReverse(link *mirror.Link, topics int, tails []tail) er
 	if err := s.Print(table); err != nil {
 		return err
 	}
-	s.Reportf("\n%s here will refuse producers and mirror from %s.", short.Count(topics, "topic"), link.Bootstrap)
+	s.Reportf("\n%s here will refuse producers and mirror from %s.", cli.Count(topics, "topic"), link.Bootstrap)
 	s.printSelection(link)
-	s.Reportf("To be dropped: %s that only this cluster has, and any that are written until then.", short.Count(total, "record"))
+	s.Reportf("To be dropped: %s that only this cluster has, and any that are written until then.",
+		cli.Count(total, "record"))
 	s.Reportf("Each replica keeps them for %d days in a folder TOPIC-PARTITION.ID-stray of its log directory.", salvage.Retention/(24*time.Hour))
 	s.Hint("%s", s.directionAdvice())
 	s.announcePreview(string(s.o.Action))

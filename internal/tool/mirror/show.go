@@ -69,7 +69,7 @@ func (s *session) reportGroups(link *mirror.Link, status mirror.LinkStatus) {
 		return
 	}
 	age := (time.Duration(status.Groups.AgeMs) * time.Millisecond).Round(100 * time.Millisecond)
-	s.Reportf("The offsets of %s were copied %s ago.", short.Count(status.Groups.Count, "group"), age)
+	s.Reportf("The offsets of %s were copied %s ago.", cli.Count(status.Groups.Count, "group"), age)
 	if status.Groups.Count == 0 && len(status.ActiveGroups) == 0 && link.Groups != "" {
 		s.Hint("the link sees only the groups on which it has DESCRIBE")
 	}

@@ -35,7 +35,7 @@ func Start(ctx context.Context, s *short.Session, r move.Request, wait bool) err
 	for _, note := range plan.Notes {
 		s.Errorf("%s", note)
 	}
-	count := short.Count(len(plan.Moves)+len(plan.DirMoves), "move")
+	count := cli.Count(len(plan.Moves)+len(plan.DirMoves), "move")
 	if err := s.ConfirmReview(ctx, plan.Warnings, "start "+count); err != nil {
 		return err
 	}
@@ -191,7 +191,7 @@ func Cancel(ctx context.Context, s *short.Session, which Selection) error {
 	if err != nil {
 		return err
 	}
-	count := short.Count(len(moves), "move")
+	count := cli.Count(len(moves), "move")
 	if err := s.ConfirmReview(ctx, warnings, "cancel "+count); err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ type result struct {
 func newResult(m *measurement, o Options) *result {
 	r := &result{Report: sizing.Assess(&m.Cluster, o.Options), m: m, o: o}
 	if r.Unmeasured > 0 {
-		m.addGap("the size or the writes of %d of %s", r.Unmeasured, countPartitions(len(m.Partitions)))
+		m.addGap("the size or the writes of %d of %s", r.Unmeasured, cli.Count(len(m.Partitions), "partition"))
 	}
 	r.explainTopics()
 	r.explainBrokers()

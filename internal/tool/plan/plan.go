@@ -52,18 +52,18 @@ func (l Load) Brokers(w io.Writer) int {
 		fmt.Fprintf(w, "a broker    %s with %.0f %% kept free = %s\n", bytes(l.Capacity), l.Headroom*100, bytes(usable))
 	}
 	forDisks, forNetwork := sizing.RoundUp(total/usable), 0
-	fmt.Fprintf(w, "disks       %s / %s = %s\n", bytes(total), bytes(usable), brokers(forDisks))
+	fmt.Fprintf(w, "disks       %s / %s = %s\n", bytes(total), bytes(usable), cli.Count(forDisks, "broker"))
 	if l.Rate > 0 && l.Network > 0 {
 		rate := l.Rate * (1 + l.Growth)
 		in, out := rate*float64(l.Replicas), sizing.Outflow(rate, rate*float64(l.Consumers), l.Replicas, l.Local > 0)
 		forNetwork = sizing.RoundUp(max(in, out) / l.Network)
 		fmt.Fprintf(w, "network     in %s/s, out %s/s / %s/s = %s\n",
-			bytes(in), bytes(out), bytes(l.Network), brokers(forNetwork))
+			bytes(in), bytes(out), bytes(l.Network), cli.Count(forNetwork, "broker"))
 	}
 	forLoad := max(forDisks, forNetwork)
 	if l.Failures > 0 {
 		fmt.Fprintf(w, "failures    %d + %d that may be lost while the others hold everything = %s\n",
-			forLoad, l.Failures, brokers(forLoad+l.Failures))
+			forLoad, l.Failures, cli.Count(forLoad+l.Failures, "broker"))
 	}
 	n := sizing.CountNeeded(forDisks, forNetwork, l.Failures, l.Replicas)
 	if n > forLoad+l.Failures {
@@ -111,7 +111,7 @@ func (l Load) Print(e *cli.Env, format cli.Format) error {
 		return e.Show(format, t)
 	}
 	n := l.Brokers(e.Stdout)
-	e.Printf("\n%s, and %d controllers (they may be the same nodes)\n", brokers(n), Controllers(l.Failures))
+	e.Printf("\n%s, and %d controllers (they may be the same nodes)\n", cli.Count(n, "broker"), Controllers(l.Failures))
 	if l.DiskSize > 0 {
 		e.Printf("disks: %s / %s = %d in each broker, %d in all\n", bytes(l.Capacity), bytes(l.DiskSize), l.Disks(), n*l.Disks())
 	}
@@ -119,20 +119,14 @@ func (l Load) Print(e *cli.Env, format cli.Format) error {
 		e.Printf("remote storage: %s, one copy of everything\n", bytes(l.kept()))
 	}
 	if l.Failures >= l.Replicas {
-		e.Hint("%d replicas survive the loss of %s, not of %d", l.Replicas, brokers(l.Replicas-1), l.Failures)
+		e.Hint("%d replicas survive the loss of %s, not of %d",
+			l.Replicas, cli.Count(l.Replicas-1, "broker"), l.Failures)
 	}
 	stored := l.kept() * l.localShare() * float64(l.Replicas)
 	if used := stored / (float64(n) * l.Capacity); l.Headroom == 0 && used > 0.8 {
 		e.Hint("the disks are %.0f %% full then; --headroom 20%% leaves space for a busy day and for moving replicas", used*100)
 	}
 	return nil
-}
-
-func brokers(n int) string {
-	if n == 1 {
-		return "1 broker"
-	}
-	return fmt.Sprintf("%d brokers", n)
 }
 
 // Controllers is how many voters survive so many failures.

@@ -20,7 +20,8 @@ const (
 
 func (r *result) printText(e *cli.Env) error {
 	e.Printf("measured    %s and %s, for %s\n",
-		brokers(len(r.m.Brokers)), countPartitions(len(r.m.Partitions)), r.m.sampled.Round(100*time.Millisecond))
+		cli.Count(len(r.m.Brokers), "broker"), cli.Count(len(r.m.Partitions), "partition"),
+		r.m.sampled.Round(100*time.Millisecond))
 	e.Printf("traffic     writes %s, reads %s\n", formatRate(r.Total.Rate), formatRate(r.Reads))
 	for _, t := range []cli.Table{r.tabulateTopics(), r.tabulateDisks(), r.tabulateLosses()} {
 		if len(t.Rows) == 0 {
@@ -143,7 +144,7 @@ func describeWrites(l sizing.Loss) string {
 	case l.LosesQuorum:
 		return "stop: too few controllers"
 	case l.Stopped > 0:
-		return "stop on " + countPartitions(l.Stopped)
+		return "stop on " + cli.Count(l.Stopped, "partition")
 	case l.Condition != "":
 		return "only if " + string(l.Condition)
 	case l.WritesGoOn == sizing.Unknown:
@@ -201,15 +202,16 @@ func (r *result) printArithmetic(e *cli.Env) {
 	}
 	e.Printf("a broker    %s with %.0f %% kept free, less %s of other files = %s\n",
 		formatBytes(need.Size), 100*r.o.Headroom, formatBytes(need.OtherFiles), formatBytes(need.Usable))
-	e.Printf("disks       %s / %s = %s\n", formatBytes(need.Stored), formatBytes(need.Usable), brokers(need.ForDisks))
+	e.Printf("disks       %s / %s = %s\n",
+		formatBytes(need.Stored), formatBytes(need.Usable), cli.Count(need.ForDisks, "broker"))
 	n := max(need.ForDisks, need.ForNetwork)
 	if need.ForNetwork > 0 {
 		e.Printf("network     in %s, out %s / %s/s = %s\n", formatRate(need.In),
-			qualify(formatRate(need.Out), !r.Reads.IsKnown()), bytes(r.o.Network), brokers(need.ForNetwork))
+			qualify(formatRate(need.Out), !r.Reads.IsKnown()), bytes(r.o.Network), cli.Count(need.ForNetwork, "broker"))
 	}
 	if failures := r.o.Failures; failures > 0 {
 		e.Printf("failures    %d + %d that may be lost while the others hold everything = %s\n",
-			n, failures, brokers(n+failures))
+			n, failures, cli.Count(n+failures, "broker"))
 		n += failures
 	}
 	if n < need.Replicas {
@@ -218,7 +220,7 @@ func (r *result) printArithmetic(e *cli.Env) {
 	}
 	if n < need.Brokers {
 		e.Printf("zones       %d × %d, since each holds a copy = %s\n",
-			need.Zones, need.Brokers/need.Zones, brokers(need.Brokers))
+			need.Zones, need.Brokers/need.Zones, cli.Count(need.Brokers, "broker"))
 	}
 	e.Println()
 }
@@ -231,7 +233,7 @@ func (r *result) conclude() string {
 	case need.Brokers == 0:
 		return "The number of brokers is unknown, because the disks were not measured."
 	}
-	count := qualify(brokers(need.Brokers), need.IsLowerBound)
+	count := qualify(cli.Count(need.Brokers, "broker"), need.IsLowerBound)
 	text := fmt.Sprintf("This load needs %s, and the cluster has %d.", count, present)
 	switch {
 	case need.Oversized != "":
@@ -270,13 +272,6 @@ func (r *result) describeRemoval() string {
 		text += ", if " + strings.Join(conditions, " and ")
 	}
 	return text + "."
-}
-
-func countPartitions(n int) string {
-	if n == 1 {
-		return "1 partition"
-	}
-	return fmt.Sprintf("%d partitions", n)
 }
 
 func qualify(text string, isLowerBound bool) string {

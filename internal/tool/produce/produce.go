@@ -230,7 +230,8 @@ func (t *tally) result(topic string, inputErr error) error {
 		interrupted, inputErr = inputErr, nil
 	}
 	if t.written < t.sent {
-		failure := &cli.Failure{Code: 1, Text: fmt.Sprintf("%d of %s acknowledged", t.written, short.Count(t.sent, "record"))}
+		text := fmt.Sprintf("%d of %s acknowledged", t.written, cli.Count(t.sent, "record"))
+		failure := &cli.Failure{Code: 1, Text: text}
 		if t.failure != nil {
 			failure.Text += fmt.Sprintf("; the first that failed is from line %d: %v", t.failedLine, t.failure)
 		}
@@ -247,7 +248,7 @@ func (t *tally) result(topic string, inputErr error) error {
 		return short.Failures(failure, inputErr)
 	}
 	if inputErr != nil {
-		return cli.Wrap("stopped after writing "+short.Count(t.written, "record")+": ", inputErr)
+		return cli.Wrap("stopped after writing "+cli.Count(t.written, "record")+": ", inputErr)
 	}
 	switch {
 	case t.acknowledge:

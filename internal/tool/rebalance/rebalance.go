@@ -61,7 +61,7 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 	}
 	if !p.Unfinished.Empty() {
 		e.Errorf("an unfinished run has started %s; --execute resumes it, --cancel ends it",
-			short.Count(len(p.Unfinished.Moves), "move"))
+			cli.Count(len(p.Unfinished.Moves), "move"))
 	}
 	if p.Empty() {
 		return nil
@@ -69,13 +69,16 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 	for _, note := range p.Review.Notes {
 		e.Errorf("%s", note)
 	}
-	s := short.Session{Env: e, Yes: o.Yes || !o.Execute}
-	if err := s.ConfirmReview(ctx, p.Review.Warnings, "run this plan"); err != nil {
-		return err
+	s := short.Session{Env: e, Yes: o.Yes}
+	for _, warning := range p.Review.Warnings {
+		s.Warnf("%s", warning)
 	}
 	if !o.Execute {
 		e.Hint("nothing was changed; add --execute to run this plan")
 		return nil
+	}
+	if err := s.ConfirmIfWarned(ctx, "run this plan"); err != nil {
+		return err
 	}
 	defer e.Status("")
 	return p.Execute(ctx, c, o.Options, newObserver(&s))

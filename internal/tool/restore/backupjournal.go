@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"weir/internal/base/vfs"
+	"weir/internal/cli"
 	"weir/internal/storage/checkpoint"
-	"weir/internal/tool/internal/short"
 )
 
 // journalFile lists the logs that an unfinished rebuild has made durable, each as "TOPIC-ID PARTITION END BYTES".
@@ -48,7 +48,7 @@ func (r *rebuild) keepFinished(n *node) (*journal, error) {
 		}
 	}
 	if len(j.kept) > 0 {
-		r.env.Printf("Keeping %s that an earlier attempt has finished.\n", short.Count(len(j.kept), "partition"))
+		r.env.Printf("Keeping %s that an earlier attempt has finished.\n", cli.Count(len(j.kept), "partition"))
 	}
 	j.size = int64(len(valid))
 	if len(valid) == len(text) {

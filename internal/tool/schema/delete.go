@@ -8,7 +8,6 @@ import (
 
 	"weir/internal/admin/schemas"
 	"weir/internal/cli"
-	"weir/internal/tool/internal/short"
 )
 
 // Delete deletes a version of a subject, or all for 0, after a confirmation.
@@ -20,7 +19,7 @@ func (s Session) Delete(ctx context.Context, subject string, version int, perman
 	if err := s.Print(versionTable(shown...)); err != nil {
 		return err
 	}
-	what := short.Count(len(shown), "version") + " of " + subject
+	what := cli.Count(len(shown), "version") + " of " + subject
 	if permanent {
 		s.Errorf("Records with these ids can never be decoded again, unless another subject has the same schema.")
 		what += " permanently"

@@ -47,7 +47,8 @@ func Create(ctx context.Context, s *short.Session, names []string, n New) error 
 		}
 	}
 	table := cli.Table{Columns: []string{"topic", "partitions", "replicas", "created"}}
-	for _, request.Topic = range short.Unique(names) {
+	for _, name := range short.Unique(names) {
+		request.Topic = name
 		plan, err := createOne(ctx, s, request)
 		if n.IfNotExists && errors.Is(err, kerr.TopicAlreadyExists) {
 			table.Add(request.Topic, nil, nil, false)
@@ -230,7 +231,7 @@ func Delete(ctx context.Context, s *short.Session, names []string) error {
 		return err
 	}
 	s.ShowPreview(plan.Preview)
-	if err := s.Confirm(ctx, "delete %s and all records", short.Count(len(topics), "topic")); err != nil {
+	if err := s.Confirm(ctx, "delete %s and all records", cli.Count(len(topics), "topic")); err != nil {
 		return err
 	}
 	for _, t := range topics {

@@ -118,7 +118,7 @@ func reportCovered(ctx context.Context, s *short.Session, prefix string) {
 		s.Errorf("Note: the prefix %q covers no topic that you can see. Check its spelling.", prefix)
 		return
 	}
-	s.Reportf("It covers %s now: %s.", short.Count(len(covered), "topic"), cli.Some(covered))
+	s.Reportf("It covers %s now: %s.", cli.Count(len(covered), "topic"), cli.Some(covered))
 }
 
 // ListProtections prints the protected names and prefixes, and the exempt topics.

@@ -20,7 +20,7 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 		return err
 	}
 	table := cli.Table{Columns: []string{"partition", "old", "new"}}
-	replicas := short.Count(factor, "replica")
+	replicas := cli.Count(factor, "replica")
 	if len(plan.Moves) == 0 {
 		s.Reportf("Each partition of topic %s has %s already.", name, replicas)
 		return s.PrintData(table)

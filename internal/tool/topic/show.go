@@ -122,7 +122,8 @@ func Describe(ctx context.Context, s *short.Session, names []string, showsUse bo
 		if i > 0 {
 			s.Println()
 		}
-		s.Printf("Topic %s (id %s): %s, %s\n", t.Name, t.ID, short.Count(len(t.Partitions), "partition"), short.Count(t.ReplicationFactor(moves...), "replica"))
+		s.Printf("Topic %s (id %s): %s, %s\n", t.Name, t.ID, cli.Count(len(t.Partitions), "partition"),
+			cli.Count(t.ReplicationFactor(moves...), "replica"))
 		if m := mirrors[t.Name]; m != nil {
 			s.Printf("It is a mirror (%s) and refuses producers: see weir mirror --describe --name %s\n", m.Phase(), m.Link)
 		}

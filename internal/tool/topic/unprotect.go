@@ -64,7 +64,7 @@ func checkUnprotected(ctx context.Context, s *short.Session, names []string) (er
 	if len(names) == 0 {
 		return nil
 	}
-	short.Await(ctx, func() bool {
+	admin.Await(ctx, func() bool {
 		// A topic that is missing or hidden is left out.
 		configs, unread := s.Client.TopicConfigs(ctx, client.AnyNode, names, policy.TopicKey)
 		if configs == nil {

@@ -28,9 +28,6 @@ func Number[T int32 | int64](n T) any {
 // List returns a cell that is an empty list, not null, without items.
 func List[T any](items []T) []T { return append([]T{}, items...) }
 
-// Count is cli.Count.
-func Count[T int | int16 | int32 | int64](n T, noun string) string { return cli.Count(n, noun) }
-
 // HealthName returns the word for the state of a partition.
 func HealthName(h admin.Health) string {
 	return [...]string{

@@ -118,6 +118,6 @@ func (s *Session) Configure(
 	if err := plan.Run(ctx, s.Client); err != nil {
 		return err
 	}
-	s.Reportf("Changed %s of %s.", Count(len(edits), "setting"), plan.Subject())
+	s.Reportf("Changed %s of %s.", cli.Count(len(edits), "setting"), plan.Subject())
 	return nil
 }
