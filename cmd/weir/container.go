@@ -107,7 +107,7 @@ func readBitnami(in config.Input) ([]string, error) {
 	if err := container.RefuseBitnamiFile(vfs.OS(), in.Name); err != nil {
 		return nil, addVolumeHint(err)
 	}
-	if err := container.CheckBitnami(client.Host(), in); err != nil {
+	if err := container.CheckBitnami(in); err != nil {
 		return nil, err
 	}
 	environ, err := container.TranslateBitnami(in.Environ)

@@ -101,18 +101,15 @@ func checkRefusal(t *testing.T, variables, want string) {
 }
 
 func TestMixedSpellingsAreReadAtEveryStart(t *testing.T) {
-	const joining = "KAFKA_ZOOKEEPER_CONNECT=localhost "
+	const joining = "KAFKA_CFG_ZOOKEEPER_CONNECT=localhost "
 	for _, c := range []struct{ variables, key, want string }{
-		{joining + "KAFKA_CFG_BROKER_ID=2", "broker.id", "2"},
+		{joining + "KAFKA_BROKER_ID=2", "broker.id", "2"},
 		{joining + "KAFKA_BROKER_RACK= KAFKA_CFG_BROKER_RACK=east", "broker.rack", "east"},
-		{nodeWithRole + withSASL + "KAFKA_CFG_LOG_RETENTION_HOURS=-1", "log.retention.hours", "-1"},
+		{joining + "KAFKA_CFG_LOG_RETENTION_MS=9", "log.retention.ms", "9"},
+		{"KAFKA_NODE_ID=2 KAFKA_CFG_LOG_RETENTION_HOURS=-1", "log.retention.hours", "-1"},
 		{nodeWithRole + "KAFKA_LOG_RETENTION_MS=9 KAFKA_CFG_LOG_RETENTION_MS=9", "log.retention.ms", "9"},
-		{nodeWithRole + "KAFKA_CFG_LISTENERS=PLAINTEXT://:9192", "listeners", "PLAINTEXT://:9192"},
-		{nodeWithRole + withTLS + "KAFKA_CFG_SSL_CLIENT_AUTH=required", "ssl.client.auth", "required"},
-		{strings.Replace(nodeWithRole, "KAFKA_NODE_ID", "KAFKA_CFG_NODE_ID", 1), "node.id", "2"},
-		{"KAFKA_CFG_ZOOKEEPER_CONNECT=localhost KAFKA_CFG_LOG_RETENTION_MS=9", "log.retention.ms", "9"},
 	} {
-		variables := c.variables + " KAFKA_CFG_LOG_DIRS=" + t.TempDir()
+		variables := c.variables + " KAFKA_LOG_DIRS=" + t.TempDir()
 		for start := range 2 {
 			report, _, err := loadContainer(t, variables)
 			if err != nil {
@@ -140,9 +137,19 @@ func TestRefusalOfMixedSpellingsNamesTheVariable(t *testing.T) {
 		{"KAFKA_" + authorizer, "KAFKA_CFG_SUPER_USERS=User:a"},
 		{"KAFKA_" + authorizer, "KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND=true"},
 		{withSASL, "KAFKA_CFG_LISTENERS=A://:9092,CONTROLLER://:9094"},
+		{withSASL, "KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN"},
+		{withSASL, "KAFKA_CFG_LISTENER_NAME_A_PLAIN_SASL_JAAS_CONFIG=hunter2"},
+		{"", "KAFKA_CFG_UNCLEAN_LEADER_ELECTION_ENABLE=true"},
+		{"", "KAFKA_CFG_MIN_INSYNC_REPLICAS=1"},
+		{"", "KAFKA_CFG_DEFAULT_REPLICATION_FACTOR=1"},
+		{"", "KAFKA_CFG_LOG_RETENTION_HOURS=-1"},
 	} {
 		name, _, _ := strings.Cut(c.bitnami, "=")
 		checkRefusal(t, nodeWithRole+c.plain+" "+c.bitnami, name+": ")
+	}
+	_, _, err := loadContainer(t, nodeWithRole+"KAFKA_CFG_LOG_DIRS="+t.TempDir())
+	if !strings.Contains(fmt.Sprint(err), "rename it to KAFKA_LOG_DIRS ") {
+		t.Errorf("a leftover directory: %v", err)
 	}
 }
 

@@ -19,9 +19,30 @@ func TestBitnamiVariableMustAgreeWithTheFile(t *testing.T) {
 		"log.retention.bytes=1000": false,
 	} {
 		in := config.Input{Name: "file", Text: []byte(text), Environ: []string{"KAFKA_CFG_LOG_RETENTION_HOURS=1"}}
-		err := CheckBitnami(config.Host{}, in)
+		err := CheckBitnami(in)
 		if strings.HasPrefix(fmt.Sprint(err), "KAFKA_CFG_LOG_RETENTION_HOURS") != isRefused {
 			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestBlankBitnamiVariableDoesNotClearAnotherSetting(t *testing.T) {
+	const blank, file = "KAFKA_CFG_AUTHORIZER_CLASS_NAME=", "authorizer.class.name=A"
+	for _, c := range []struct {
+		text, variables string
+		isRefused       bool
+	}{
+		{file, blank, true},
+		{file, blank + " |KAFKA_CFG_NUM_PARTITIONS=2", true},
+		{"", "KAFKA_CFG_LOG_RETENTION_MS=|KAFKA_LOG_RETENTION_HOURS=-1", true},
+		{"process.roles=broker", "KAFKA_CFG_LOG_CLEANUP_POLICY=", true},
+		{"", "KAFKA_CFG_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=", false},
+		{file, blank + "|KAFKA_AUTHORIZER_CLASS_NAME=A", false},
+	} {
+		err := CheckBitnami(config.Input{Name: "file", Text: []byte(c.text), Environ: strings.Split(c.variables, "|")})
+		name, _, _ := strings.Cut(c.variables, "=")
+		if (err != nil) != c.isRefused || c.isRefused && !strings.HasPrefix(err.Error(), name) {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }

@@ -7,9 +7,11 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
 )
@@ -77,6 +79,29 @@ func TestKafkaDir(t *testing.T) {
 		got, err := v.KafkaDir(tmp)
 		if got != c.want || (err != nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err, log), c.says) ||
 			c.says == "" && strings.Contains(log.String(), "WARN") {
+			t.Errorf("%s: %q, %v, log:\n%s", name, got, err, log)
+		}
+	}
+}
+
+func TestFormattedVolumeIsPreferred(t *testing.T) {
+	const declared = "/var/lib/kafka/data"
+	const formatted = declared + "/meta.properties "
+	for name, c := range map[string]struct {
+		files, want  string
+		isUnreadable bool
+	}{
+		"an unrelated volume":  {files: formatted + "/data/other/file", want: declared},
+		"an unreadable volume": {files: formatted, want: declared, isUnreadable: true},
+		"none is formatted":    {files: declared + "/orders-0/0.log /data/other/file"},
+		"both are formatted":   {files: formatted + "/data/meta.properties"},
+	} {
+		v, log := newVolumes(t, "/data "+declared, c.files, "")
+		if c.isUnreadable {
+			v.FS = errfs.Wrap(v.FS, errfs.Rule{Op: errfs.ReadDir, Path: "/data", Err: syscall.EACCES})
+		}
+		got, err := v.ZooKeeperDir()
+		if got != c.want || (err != nil) != (c.want == "") || err == nil && !strings.Contains(log.String(), "unused=") {
 			t.Errorf("%s: %q, %v, log:\n%s", name, got, err, log)
 		}
 	}

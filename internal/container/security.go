@@ -17,7 +17,6 @@ var (
 	clientAuthVariable = lazy.Regexp(`^KAFKA_TLS_(?:(\w+)_)?CLIENT_AUTH$`)
 	// userListVariable matches the logins that, unlike a single one, cannot be meant for a client.
 	userListVariable = lazy.Regexp(`^KAFKA_CLIENT_(USERS|PASSWORDS)(_FILE)?$`)
-	bitnamiVariable  = lazy.Regexp(`^` + bitnamiPrefix)
 )
 
 // CheckSecurity refuses each of Bitnami's variables that asks for security which the node would not get.

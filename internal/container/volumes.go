@@ -76,7 +76,8 @@ func (v Volumes) ZooKeeperDir() (string, error) {
 	})
 }
 
-// choose returns the first location if it has data, else the only one with data, else the first volume.
+// choose returns the first location if it has data, else the only one with data or the only formatted one,
+// else the first volume.
 func (v Volumes) choose(variable string, all []location) (string, error) {
 	var withData []string
 	for _, l := range all {
@@ -85,19 +86,17 @@ func (v Volumes) choose(variable string, all []location) (string, error) {
 			withData = append(withData, l.dir)
 		}
 	}
+	isUnformatted := func(dir string) bool { return !format.IsFormatted(v.FS, dir) }
+	formatted := slices.DeleteFunc(slices.Clone(withData), isUnformatted)
 	var dir string
 	switch first := slices.IndexFunc(all, v.isVolume); {
 	case slices.Contains(withData, all[0].dir):
 		dir = all[0].dir
-		if len(withData) > 1 {
-			v.Logger.Warn("another directory holds data too, and is not used; set "+variable+" to choose",
-				"used", dir, "unused", withData[1:])
-		}
-	case len(withData) > 1:
+	case len(withData) > 1 && len(formatted) != 1:
 		return "", fmt.Errorf("%s each hold data; set %s to the one that this node is to use",
 			strings.Join(withData, " and "), variable)
-	case len(withData) == 1:
-		dir = withData[0]
+	case len(withData) > 0:
+		dir = slices.Concat(formatted, withData)[0]
 		if !v.isOnVolume(all, dir) {
 			return "", fmt.Errorf("%s holds a node's data, but %s is not set; set it to that directory, "+
 				"or to another one to start without that data", dir, variable)
@@ -110,6 +109,11 @@ func (v Volumes) choose(variable string, all []location) (string, error) {
 		if err := v.checkWritable(dir); err != nil {
 			return "", fmt.Errorf("the mounted volume is unusable: %w, or set %s to another directory", err, variable)
 		}
+	}
+	if len(withData) > 1 {
+		unused := slices.DeleteFunc(withData, func(other string) bool { return other == dir })
+		v.Logger.Warn("another directory holds data too, and is not used; set "+variable+" to choose",
+			"used", dir, "unused", unused)
 	}
 	v.warnOfUnwritable(all, dir)
 	if v.isOnVolume(all, dir) {
