@@ -170,12 +170,6 @@ func (p *Plan) planUser(u User, state *State) {
 		case old.Iterations != iterations:
 			detail := describeUpdate(mechanism+" iterations", old.Iterations, iterations)
 			p.addChange(Update, "user", u.Name, detail, risks...)
-		case old.Login == LoginUnknown && !state.canAccept(risks):
-			// It is probably unchanged, so a refusal would fail every run of a harmless script.
-			p.warnf("%s: the %s password of user %q was not stored, because it cannot be compared on this "+
-				"listener; if you have changed it, run weir apply with --yes",
-				u.At, mechanism, u.Name)
-			continue
 		case old.Login == LoginUnknown:
 			detail := mechanism + " password, which cannot be compared on this listener"
 			p.addChange(Refresh, "user", u.Name, detail, risks...)

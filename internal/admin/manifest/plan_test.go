@@ -210,27 +210,13 @@ func TestOnlyNewTopicsWaitForTheirProtection(t *testing.T) {
 	}
 }
 
-func TestUncomparedPasswordIsStoredOnlyWithConsent(t *testing.T) {
-	logins := admin.NodeLogins{Known: []acl.NodeLogin{{Principal: "User:nodes", Mechanism: defaultMechanism}}}
-	for name, c := range map[string]struct {
-		user                  string
-		stored                Credential
-		canConsent, isSkipped bool
-	}{
-		"a script":         {"nodes", Credential{4096, LoginUnknown}, false, true},
-		"with --yes":       {"nodes", Credential{4096, LoginUnknown}, true, false},
-		"a known change":   {"nodes", Credential{4096, LoginRejected}, false, false},
-		"other iterations": {"nodes", Credential{8192, LoginUnknown}, false, false},
-		"a client":         {"app", Credential{4096, LoginUnknown}, false, true},
-	} {
-		state := &State{Users: map[string]Credentials{c.user: {defaultMechanism: c.stored}}}
-		state.CanAccept = func([]admin.Risk) bool { return c.canConsent }
-		state.Judge.ReadLogins = func() admin.NodeLogins { return logins }
-		user := User{Name: c.user, Password: "secret", Iterations: 4096}
-		p := NewPlan(&Spec{Users: map[string]User{c.user: user}}, state, false)
-		warns := strings.Contains(fmt.Sprint(p.Warnings), "--yes")
-		if warns != c.isSkipped || (len(p.Changes)+len(p.Rotations) == 0) != c.isSkipped {
-			t.Errorf("%s: %+v", name, p)
+func TestUncomparedPasswordNeedsConsentButIsNoDrift(t *testing.T) {
+	for login, wantChanges := range map[Login]int{LoginUnknown: 1, LoginAccepted: 0} {
+		state := &State{Users: map[string]Credentials{"app": {defaultMechanism: {4096, login}}}}
+		p := NewPlan(&Spec{Users: map[string]User{"app": {Name: "app", Password: "secret"}}}, state, false)
+		isPlanned := len(p.Changes) == wantChanges && len(p.Rotations) == wantChanges
+		if !isPlanned || p.HasDrift() || wantChanges > 0 && !p.Changes[0].NeedsConsent() {
+			t.Errorf("%v: %+v", login, p)
 		}
 	}
 }

@@ -13,11 +13,7 @@ type State struct {
 	ACLs   []acl.Entry
 	Quotas map[string]Quota // by Entity.String
 	Judge  admin.Judge
-	// CanAccept reports whether the run has consent to some risks, or can ask for it. Nil stands for no.
-	CanAccept func([]admin.Risk) bool
 }
-
-func (s *State) canAccept(risks []admin.Risk) bool { return s.CanAccept != nil && s.CanAccept(risks) }
 
 // TopicState is an existing topic.
 type TopicState struct {

@@ -116,12 +116,6 @@ func makePlan(ctx context.Context, s *short.Session, spec *manifest.Spec, o Opti
 	}
 	unread := r.readLeftovers(ctx, spec)
 	r.state.Judge = s.NewJudge(ctx)
-	r.state.CanAccept = func(risks []admin.Risk) bool {
-		if o.RefuseLoss {
-			return !slices.ContainsFunc(risks, isLoss)
-		}
-		return s.Yes || s.Dialogue
-	}
 	plan := manifest.NewPlan(spec, &r.state, o.PruneACLs)
 	plan.Warnings = append(plan.Warnings, unread...)
 	return plan, nil

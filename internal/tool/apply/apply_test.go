@@ -39,5 +39,11 @@ func TestLeftoversAreListedAndCanBeReset(t *testing.T) {
 	cluster.Expect(short.Session{Yes: true}, applyText(after), 0, "Made 5 changes")
 	cluster.Expect(short.Session{}, applyText(after), 0, "^The cluster matches the files.$")
 	cluster.Expect(short.Session{}, check, 0, "^The cluster matches the files. 1 password could not be compared.$")
+	cluster.Expect(short.Session{}, applyText(user), 1, "cannot be compared.*Nothing was changed.*add --yes")
+	cluster.Expect(short.Session{Yes: true}, applyText(user), 0, "Stored 1 password again")
+	for want, o := range map[string]Options{"could not be compared": {Check: true}, "Stored 1": {RefuseLoss: true}} {
+		run := func(ctx context.Context, s *short.Session) error { return Run(ctx, s, mustLoad(t, user), o) }
+		cluster.Expect(short.Session{}, run, 0, want)
+	}
 	cluster.Expect(short.Session{}, applyText("topics: {t: {config: {retention.ms: null}}}"), 1, "write default")
 }

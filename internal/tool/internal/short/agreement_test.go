@@ -198,7 +198,7 @@ func TestToolsAgreeOnRisksForNodes(t *testing.T) {
 		c.check(t, cluster, console)
 	}
 	uncompared := applyText("users: {nodes: {password: {env: PATH}}}")
-	cluster.Expect(short.Session{}, uncompared, 0, "1 password could not be compared.*was not stored.*--yes")
+	cluster.Expect(short.Session{}, uncompared, 1, "cannot be compared.*Nothing was changed.*--yes")
 	cluster.Expect(short.Session{Yes: true, DryRun: true}, uncompared, 0, "log in to each other.*Dry run")
 	const rights = "acls: [{principal: User:ANONYMOUS, cluster: true, allow: all}, " +
 		"{principal: User:nodes, cluster: true, allow: all}]"
