@@ -129,6 +129,7 @@ func completeMirrorOptions(cmd *cobra.Command, o *mirror.Options, throttle amoun
 	text := func(flag string) *string { return optional(cmd, flag, f.Lookup(flag).Value.String()) }
 	o.Action, o.Source, o.SourceConfig = a.action, text("source-bootstrap-server"), text("source-command-config")
 	o.Topics, o.ExcludeTopics, o.Groups, o.ExcludeGroups, o.ACLs = text("topics"), text("exclude-topics"), text("groups"), text("exclude-groups"), text("acls")
+	o.Yes = isOn(cmd, yesFlag)
 	o.Throttle = optional(cmd, "throttle", int64(throttle))
 	if !f.Changed("timeout") && o.Action != mirror.Promote {
 		o.Timeout = time.Minute

@@ -57,6 +57,7 @@ the highest epoch, then offset; that saves a copy first. See docs/operate/recove
 					return err
 				}
 			}
+			o.Yes = isOn(cmd, yesFlag)
 			o.Pod = server.fromEnv && os.Getenv(container.PodPropertiesVariable) != ""
 			o.FS, o.Endpoints, o.NowMs = openDisk(), broker.ControllerEndpoints(o.Node), time.Now().UnixMilli()
 			runAndExit(cmd, func(ctx context.Context, e *cli.Env) error { return recoverquorum.Run(ctx, e, o) })

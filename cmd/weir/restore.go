@@ -76,6 +76,7 @@ func restoreCommand() *cobra.Command {
 			if err := refuseLiveFlags(cmd); err != nil {
 				return err
 			}
+			r.options.Yes = isOn(cmd, yesFlag)
 			if cmd.Flags().Changed("from") {
 				return r.runFromBackup(cmd)
 			}
@@ -169,7 +170,7 @@ func (r *restoreFlags) runFromBackup(cmd *cobra.Command) error {
 	if err := r.readNode(); err != nil {
 		return err
 	}
-	r.backup.File, r.backup.Yes = r.file, isOn(cmd, yesFlag)
+	r.backup.File = r.file
 	r.backup.HasOverrides = len(r.server.overrides) > 0
 	runAndExit(cmd, func(ctx context.Context, e *cli.Env) error {
 		return restore.RunBackup(ctx, e, r.options, r.backup)

@@ -139,9 +139,12 @@ func (p *Past) explain(plan *Plan, now time.Time) {
 	}
 	for _, sentence := range slices.Sorted(maps.Keys(p.findings)) {
 		names := joinNames(slices.Compact(p.findings[sentence]))
-		if sentence == emptied {
+		switch sentence {
+		case emptied:
 			plan.warnf(emptied+".", names)
-		} else {
+		case replacedBefore: // the result is what the cluster had at that time
+			plan.notef("Note: %s: %s.", sentence, names)
+		default:
 			plan.warnf("%s: %s.", sentence, names)
 		}
 	}

@@ -254,8 +254,9 @@ func TestUntilJoinsTwoSeries(t *testing.T) {
 		copyAfresh(t, r, topic, 35, 0, plain(0, 2), txn(2, 1))
 		copyAfresh(t, r, topic, 200, test.start, test.later...)
 		plan, _ := planUntil(t, r, time.UnixMilli(75), Choice{})
-		notes := strings.Join(plan.Warnings, "\n")
-		isNoted := strings.Contains(notes, test.note) && (notes != "") == (test.note != "")
+		notes := strings.Join(slices.Concat(plan.Notes, plan.Warnings), "\n")
+		needsConsent := test.note != "" && test.note != replacedBefore
+		isNoted := strings.Contains(notes, test.note) && (len(plan.Warnings) > 0) == needsConsent
 		if got := readLog(t, r, plan.Topics[0], 0); got != test.want || !isNoted {
 			t.Errorf("%s: got %q and %s", name, got, notes)
 		}

@@ -20,7 +20,7 @@ func (p *Plan) ListFaults() []string {
 	return p.Point.ListFaults(sources...)
 }
 
-// WarnOfExpiry adds a note if weir backup --keep may soon delete the point. That command sees a restore only in the
+// WarnOfExpiry says so if weir backup --keep may soon delete the point. That command sees a restore only in the
 // cluster that it backs up, so runningCluster is empty for a rebuild.
 func (p *Plan) WarnOfExpiry(ctx context.Context, h *backup.History, now time.Time, runningCluster string) error {
 	due, err := h.FindExpiry(ctx, p.First)
@@ -33,12 +33,13 @@ func (p *Plan) WarnOfExpiry(ctx context.Context, h *backup.History, now time.Tim
 	if due.IsZero() || due.Sub(now) >= expiryMargin {
 		return nil
 	}
-	advice := "It cannot see this restore, so stop it until the restore has ended"
+	const expiry = "weir backup --keep may delete point %d from %s on. "
+	from := due.UTC().Format(time.RFC3339)
 	if runningCluster == p.Point.ClusterID {
-		advice = "It keeps the point once this restore has begun"
+		p.notef(expiry+"It keeps the point once this restore has begun.", p.First, from)
+	} else {
+		p.warnf(expiry+"It cannot see this restore, so stop it until the restore has ended.", p.First, from)
 	}
-	p.warnf("weir backup --keep may delete point %d from %s on. %s.",
-		p.First, due.UTC().Format(time.RFC3339), advice)
 	return nil
 }
 

@@ -139,8 +139,9 @@ func TestOnlyANearExpiryIsWarnedOf(t *testing.T) {
 		r, h := writePoints(t, test.keep)
 		p := planPoint(t, r, test.point)
 		must(t, p.WarnOfExpiry(t.Context(), h, time.Unix(1, 0), test.cluster))
-		if got := strings.Join(p.Warnings, ""); !strings.Contains(got, test.want) || test.want == "" && got != "" {
-			t.Errorf("%+v: got %q", test, got)
+		got := strings.Join(append(p.Notes, p.Warnings...), "")
+		if !strings.Contains(got, test.want) || (len(p.Warnings) > 0) != (test.want == "stop it") {
+			t.Errorf("%+v: got the notes %q and the warnings %q", test, p.Notes, p.Warnings)
 		}
 	}
 }

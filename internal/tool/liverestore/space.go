@@ -53,7 +53,7 @@ func (s *session) measureDisks(ctx context.Context, last disks, partitions map[s
 func (s *session) previewSpace(ctx context.Context) error {
 	measured, err := s.measureDisks(ctx, nil, map[string][]int32{})
 	if err != nil {
-		s.Warnf("the free space of some brokers is unknown, so watch their disks yourself: %v", err)
+		s.Errorf("Note: the free space of some brokers is unknown, so watch their disks yourself: %v", err)
 	}
 	rooms := slices.Repeat([]int64{restoreplan.Unbounded}, max(s.plan.Brokers-len(measured), 0))
 	for broker, described := range measured {

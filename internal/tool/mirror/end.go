@@ -41,6 +41,9 @@ func (s *session) end(ctx context.Context) error {
 		return err
 	}
 	s.printNotes(s.missingNotes(link))
+	if err := s.confirmFailover(ctx, link, topics); err != nil {
+		return err
+	}
 	// A link stops reporting the topics that it leaves out once it is closed, which a cutover does before it ends.
 	status := s.view.Links[link.Name]
 	o.Progress = func(r cutover.Report) {

@@ -5,6 +5,7 @@
 //	show.go     --list and --describe
 //	pause.go    --pause and --resume
 //	end.go      --promote, --failover and --cancel
+//	consent.go  the surprises about which --failover asks
 //	advice.go   the likely mistakes behind a result
 //	reverse.go  --reverse
 //	rejoin.go   --rejoin
@@ -61,6 +62,7 @@ type Options struct {
 
 	Execute, Cancel, AcceptGaps bool
 	DropWithoutCopy             bool
+	Yes                         bool // accept the warnings
 	Quiet                       time.Duration
 	Timeout                     time.Duration // 0 for none
 	Output                      cli.Format
@@ -89,11 +91,18 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 	}
 	defer c.Close()
 	reading := admin.MirrorOptions(c, reportWait)
-	if reading.FailedOver = o.Action == Failover; o.Execute && (o.Action == Promote || o.Action == Failover) {
+	reading.FailedOver = o.Action == Failover
+	s := &session{Session: &short.Session{Env: e, Client: c, Output: o.Output, Yes: o.Yes}, o: o}
+	s.reader = survey.NewReader(reading)
+	if o.Execute && (o.Action == Promote || o.Action == Failover) {
 		reading.Wait = cutoverWait
 	}
-	s := &session{Session: &short.Session{Env: e, Client: c, Output: o.Output}, o: o, reader: survey.NewReader(reading)}
+	polling := survey.NewReader(reading)
+	if o.Yes || o.Action != Failover { // otherwise, a slow broker's report may hold a reason to ask
+		s.reader = polling
+	}
 	if err = s.read(ctx); err == nil {
+		s.reader = polling
 		err = map[Action]func(context.Context) error{
 			Create: s.create, List: s.list, Describe: s.describe, Alter: s.alter, Pause: s.pause, Resume: s.resume,
 			Promote: s.end, Failover: s.end, Reverse: s.reverse, Rejoin: s.rejoin, Delete: s.delete,

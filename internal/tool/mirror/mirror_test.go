@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -119,6 +120,40 @@ func TestRightsAreSuspectedOnlyAfterTheGroupsWereRead(t *testing.T) {
 		s.reportGroups(&mirror.Link{Name: "dr", Groups: "billing"}, status)
 		if strings.Contains(out.String(), "DESCRIBE") == pending || strings.Contains(out.String(), "yet") != pending {
 			t.Errorf("pending=%t: %s", pending, out)
+		}
+	}
+}
+
+func TestFailoverAsksOnlyAboutSurprises(t *testing.T) {
+	down, denied := mirror.Problem{Cause: mirror.Unreachable}, mirror.Problem{Cause: mirror.Denied}
+	diverged := mirror.Status{Stop: mirror.Problem{Cause: mirror.Diverged}}
+	for name, c := range map[string]struct {
+		link      mirror.LinkStatus
+		partition mirror.Status
+		state     mirror.State
+		asks      bool
+	}{
+		"a rehearsal":         {},
+		"a lost source":       {link: mirror.LinkStatus{Problem: down}, partition: mirror.Status{Retry: down}},
+		"an interrupted one":  {partition: diverged, state: mirror.Stopping},
+		"a stopped partition": {link: mirror.LinkStatus{Problem: down}, partition: diverged, asks: true},
+		"a refused link":      {link: mirror.LinkStatus{Problem: denied}, asks: true},
+		"uncopied groups":     {link: mirror.LinkStatus{Groups: mirror.Progress{Problem: denied}}, asks: true},
+		"an unmirrored topic": {link: mirror.LinkStatus{Conflicts: []string{"b"}}, asks: true},
+		"a missing head":      {partition: mirror.Status{Start: 3, End: 3}, asks: true},
+		"a pause":             {state: mirror.Paused, asks: true},
+	} {
+		s, out := newSession(Options{Action: Failover, Name: "dr"})
+		s.view.Links = map[string]mirror.LinkStatus{"dr": c.link}
+		topics := []survey.Topic{{
+			Name: "a", Mirror: &mirror.Topic{Link: "dr", State: cmp.Or(c.state, mirror.Mirroring)},
+			Partitions: []survey.Partition{{Status: &c.partition}},
+		}}
+		for _, s.Yes = range []bool{false, true} {
+			err := s.confirmFailover(t.Context(), &mirror.Link{Name: "dr"}, topics)
+			if (err != nil) != (c.asks && !s.Yes) {
+				t.Errorf("%s, with --yes=%t: %v: %s", name, s.Yes, err, out)
+			}
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/tool/internal/short"
 )
 
 // Options are the command's flags and the node that it works on.
@@ -32,6 +33,7 @@ type Options struct {
 	Ensemble  bool             // the node starts from a zookeeper.properties
 	Pod       bool             // the node belongs to the Helm chart, whose voters cannot change
 	Execute   bool
+	Yes       bool // accept the warnings
 	Undo      bool // restore the backup of an earlier run
 	Force     bool // go on although other nodes accept connections
 	NowMs     int64
@@ -78,7 +80,7 @@ func (d *directory) unlock(e *cli.Env) {
 // recovery is one run of the command.
 type recovery struct {
 	Options
-	e      *cli.Env
+	e      *short.Session
 	own    *directory
 	source *directory // own, or that of --from
 }
@@ -93,7 +95,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	if own.meta.NodeID != o.Node.NodeID {
 		return cli.Failf("%s belongs to node %d, but node.id is %d", own.path, own.meta.NodeID, o.Node.NodeID)
 	}
-	r := &recovery{Options: o, e: e, own: own, source: own}
+	r := &recovery{Options: o, e: &short.Session{Env: e, Yes: o.Yes}, own: own, source: own}
 	recovered, err := r.isRecovered()
 	switch {
 	case err != nil:
@@ -156,7 +158,7 @@ func (r *recovery) recover(ctx context.Context) error {
 		return err
 	}
 	for _, n := range running {
-		r.e.Errorf("warning: %s may be running: %s accepts connections", n.node, n.address)
+		r.e.Errorf("%s may be running: %s accepts connections", n.node, n.address)
 	}
 	switch {
 	case !r.Execute:
@@ -164,6 +166,9 @@ func (r *recovery) recover(ctx context.Context) error {
 		return nil
 	case len(running) > 0 && !r.Force:
 		return cli.Failf("stop all other nodes first; if something else listens at these addresses, add --force")
+	}
+	if err := r.e.ConfirmIfWarned(ctx, "recover from this log"); err != nil {
+		return err
 	}
 	if err := writeBackup(r.FS, r.own.path, backup); err != nil {
 		return fmt.Errorf("backup failed, the metadata is unchanged: %w", err)

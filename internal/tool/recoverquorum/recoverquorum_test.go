@@ -3,6 +3,7 @@ package recoverquorum
 import (
 	"archive/tar"
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"log/slog"
@@ -340,7 +341,27 @@ func TestNewerLevelIsRefused(t *testing.T) {
 	}
 }
 
-func TestTornTailIsIgnoredWithAWarning(t *testing.T) {
+func TestLogThatLostRecordsNeedsConsent(t *testing.T) {
+	o := options(survivor(t, false))
+	edit(t, o.FS, segment, func(raw []byte) []byte {
+		last := 0
+		for next := 0; next < len(raw); next += 12 + int(binary.BigEndian.Uint32(raw[next+8:])) {
+			last = next
+		}
+		return raw[:last]
+	})
+	original := files(t, o.FS)
+	out, err := run(t, o)
+	if err == nil || !strings.Contains(out, "has lost records") || !maps.Equal(files(t, o.FS), original) {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+	o.Yes = true
+	if out, err := run(t, o); err != nil || !strings.Contains(out, "Recovered.") {
+		t.Errorf("%v:\n%s", err, out)
+	}
+}
+
+func TestTornTailIsIgnoredWithANote(t *testing.T) {
 	disk := survivor(t, false)
 	before := inspect(t, disk)
 	edit(t, disk, segment, func(raw []byte) []byte { return append(raw, raw[:40]...) })

@@ -27,10 +27,11 @@ func (r *recovery) printState() {
 		s.End.Epoch, s.End.Offset-1, time.UnixMilli(s.TimestampMs).UTC().Format(time.RFC3339))
 	r.e.Printf("  content      topics: %d, partitions: %d, brokers: %v\n", s.Image.NumTopics(), s.Image.NumPartitions(), r.brokerIDs())
 	if s.TornTail != nil {
-		r.e.Errorf("warning: ignoring an incomplete write after the last record: %v", s.TornTail)
+		r.e.Errorf("Note: ignoring an incomplete write after the last record: %v", s.TornTail)
 	}
 	if s.Committed.Compare(s.End) > 0 {
-		r.e.Errorf("warning: this log has lost records: it was committed up to epoch %d, offset %d", s.Committed.Epoch, s.Committed.Offset-1)
+		r.e.Warnf("this log has lost records: it was committed up to epoch %d, offset %d",
+			s.Committed.Epoch, s.Committed.Offset-1)
 	}
 }
 

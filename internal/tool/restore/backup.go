@@ -27,7 +27,6 @@ type Backup struct {
 	// File and HasOverrides say how the node's configuration was given, for the command that the preview prints.
 	File         string
 	HasOverrides bool
-	Yes          bool // accept the warnings
 }
 
 // RunBackup shows what a point of a backup holds and, with Options.Execute, writes this node's part of it.
@@ -36,7 +35,7 @@ func RunBackup(ctx context.Context, e *cli.Env, o Options, b Backup) error {
 	if err != nil {
 		return err
 	}
-	r := &rebuild{Options: o, flags: b, env: &short.Session{Env: e, Yes: b.Yes}, repository: repository}
+	r := &rebuild{Options: o, flags: b, env: &short.Session{Env: e, Yes: o.Yes}, repository: repository}
 	return r.run(ctx)
 }
 

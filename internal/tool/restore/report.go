@@ -5,9 +5,10 @@ import (
 
 	"weir/internal/cli"
 	"weir/internal/tier/manager"
+	"weir/internal/tool/internal/short"
 )
 
-func (s *survey) print(e *cli.Env, o Options) error {
+func (s *survey) print(e *short.Session, o Options) error {
 	e.Printf("Store: %s\nLast upload: %s\n\n", o.Store, formatTime(s.lastUpload))
 	table := cli.Table{Columns: []string{"topic", "topicId", "partition", "firstOffset", "lastOffset", "newestRecord", "segments", "bytes", "openTransactions"}}
 	for _, t := range s.topics {
@@ -35,9 +36,9 @@ func (s *survey) print(e *cli.Env, o Options) error {
 		e.Printf("Lost: %s\n", loss)
 	}
 	if len(s.losses) > 0 {
-		e.Printf("The earlier records of a transaction that was aborted in a gap may be read as committed.\n")
+		e.Warnf("the earlier records of a transaction that was aborted in a gap may be read as committed.")
 	}
-	return s.printHistories(e)
+	return s.printHistories(e.Env)
 }
 
 func (s *survey) printHistories(e *cli.Env) error {

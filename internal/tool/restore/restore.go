@@ -36,6 +36,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/tier/archive"
 	"weir/internal/tier/manager"
+	"weir/internal/tool/internal/short"
 )
 
 // Options are the command's flags and the node that it works on.
@@ -52,6 +53,7 @@ type Options struct {
 	Histories       []string // ids, or "newest"
 	Rehearse        bool     // the new cluster only reads the store
 	Execute         bool
+	Yes             bool // accept the warnings
 	AllowGaps       bool
 	Force           bool // go on although the old cluster may still run
 }
@@ -87,7 +89,8 @@ func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
 	if p.survey, err = newSurvey(ctx, o, listed); err != nil {
 		return err
 	}
-	if err := p.print(e, o); err != nil {
+	session := &short.Session{Env: e, Yes: o.Yes}
+	if err := p.print(session, o); err != nil {
 		return err
 	}
 	if !o.Execute {
@@ -95,6 +98,9 @@ func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
 		return nil
 	}
 	if err := p.check(o); err != nil {
+		return err
+	}
+	if err := session.ConfirmIfWarned(ctx, "restore this node"); err != nil {
 		return err
 	}
 	if o.Rehearse {

@@ -168,6 +168,8 @@ func TestDamagedLastSegmentNeedsConsent(t *testing.T) {
 		}
 		r.expect("--allow-gaps")
 		r.AllowGaps = true
+		r.expect("Nothing was changed.")
+		r.Yes = true
 		r.expect("is ready")
 	}
 }

@@ -224,7 +224,7 @@ func testLiveAbandoning(_ *testing.T, f *liveFixture) {
 	text := f.restore(1, "--topic dropped --execute", "to abandon it, run: weir topic delete")
 	f.expectPosition("early", "dropped", 2, "old")
 	link := regexp.MustCompile(`--name restore-\w+`).FindString(text)
-	f.run(0, "mirror --failover --execute "+link)
+	f.run(0, "mirror --failover --execute --yes "+link)
 	f.restore(1, "--topic dropped --execute", "ended early")
 	f.run(0, "topic delete dropped --yes")
 	f.run(0, "mirror --delete --execute "+link)

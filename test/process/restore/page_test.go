@@ -19,7 +19,7 @@ const stepTimeout = 2 * time.Minute
 
 // These steps bring the topic payments back from its mirror.
 const (
-	endMirror = `weir mirror -b "$STANDBY" --failover --name dr --topics payments --execute
+	endMirror = `weir mirror -b "$STANDBY" --failover --name dr --topics payments --execute --yes
 `
 	copyBack = `weir mirror -b "$MAIN" --create --name back --source-bootstrap-server "$STANDBY" --topics payments
 weir mirror -b "$MAIN" --promote --name back --execute
