@@ -90,5 +90,5 @@ func (h *DeleteTopics) explainSchemas(ctx context.Context, req kmsg.Request, img
 		return reason
 	}
 	h.Images.WaitFor(ctx, policy.IsRegistryEmpty)
-	return "" // an older controller may refuse the declaration, but does not need it either
+	return "" // the controller refuses if it still lacks the declaration
 }

@@ -97,7 +97,7 @@ func needsOperator(kv kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
 // checkProtectionEdits authorizes a resource for which changesProtection holds.
 func (c *Call) checkProtectionEdits(q *kmsg.IncrementalAlterConfigsRequestResource) error {
 	for _, kv := range q.Configs {
-		if !isProtectionEdit(kv) { // an older controller would accept the mixture
+		if !isProtectionEdit(kv) { // Apache Kafka's controller would store the others unchecked
 			return refuse(kerr.InvalidRequest, "Protections cannot be changed together with other configs.")
 		}
 	}

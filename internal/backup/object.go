@@ -20,7 +20,7 @@ const (
 	maxObjectBytes = preambleBytes + maxHeaderBytes + maxBodyBytes
 
 	chunkVersion = 1
-	// pointVersion keeps out release 0.5, which would take merged chunks for missing ones.
+	// pointVersion is 2 for points whose chunks may have been merged.
 	pointVersion = 2
 )
 

@@ -61,7 +61,7 @@ func TestNoticesOfMirrorsEndWithTheirCause(t *testing.T) {
 func TestDeletingATopicIsNeverTheFirstCure(t *testing.T) {
 	c := healthy()
 	c.addMirrors(mirror.Mirroring, "")
-	c.Mirrors.Topics[0].Partitions[0].Status.Stop = mirror.Problem{Cause: mirror.Gap, Offset: 8}
+	c.Mirrors.Topics[0].Partitions[0].Status.Stop = mirror.Problem{Cause: mirror.Tombstones, Offset: 8}
 	var stopped Finding
 	refineStoppedMirror(c, Notice{Notice: notice.Notice{Subject: "t"}}, &stopped)
 	last := len(stopped.Cures) - 1

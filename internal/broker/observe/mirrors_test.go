@@ -24,7 +24,10 @@ func TestMirrorMetrics(t *testing.T) {
 		state = state.With(topic.Edits()...)
 	}
 	statuses := map[byte][]mirror.Status{
-		'a': {{End: 1, SourceEnd: 4, LagMs: 9000, Stop: mirror.Problem{Cause: mirror.Gap}}, {End: 1, SourceEnd: 2, LagMs: 2000}},
+		'a': {
+			{End: 1, SourceEnd: 4, LagMs: 9000, Stop: mirror.Problem{Cause: mirror.Tombstones}},
+			{End: 1, SourceEnd: 2, LagMs: 2000},
+		},
 		'b': {{SourceEnd: -1, LagMs: 3000}, {SourceEnd: 5}},
 		'd': {{}},
 	}

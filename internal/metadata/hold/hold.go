@@ -1,7 +1,7 @@
 // Package hold describes what a restored topic keeps until weir restore --finish. It is pure.
 //
 // Each task is a config of the default broker whose key has the topic's id and all else. The value means nothing,
-// because Apache Kafka and older releases list unknown keys but hide their values. So a restore can finish there too.
+// because Apache Kafka lists unknown keys but hides their values. So a restore can finish there too.
 //
 //	weir.restore.hold.ID.retention.MS.BYTES            a limit that was inherited begins with "i"
 //	weir.restore.hold.ID.tombstones

@@ -152,7 +152,7 @@ func (i *Image) WithLosses(recs []records.Versioned, nowMs int64, witnessed ...P
 }
 
 // encodeLosses uses a config of a broker with a negative id, which Apache Kafka keeps and ignores, and no client can change.
-// The keys are spread over 256 such ids, because older releases copy all configs of an id for each record.
+// The stored keys are spread over 256 such ids, so that each id has few configs.
 func encodeLosses(id PartitionID, losses Losses) records.Versioned {
 	fields := make([]string, len(losses))
 	for i, l := range losses {

@@ -14,7 +14,7 @@ type Status struct {
 	// Done is set when the work of Truncating, Draining, Stopping or Aborting is complete and committed.
 	Done bool `json:"done,omitempty"`
 
-	// Start is the log start. Older releases do not report it.
+	// Start is the log start.
 	Start int64 `json:"start,omitempty"`
 	// End is the offset after the last committed record. In Stopping, with Done, it is the cut.
 	End int64 `json:"end"`
@@ -48,7 +48,7 @@ type Transaction struct {
 type Problem struct {
 	Cause   Cause  `json:"cause"`
 	Message string `json:"message"` // never with credentials
-	// Offset is the value for Topic.AcceptGaps that accepts a Gap or Tombstones; 0 if the stop cannot be accepted.
+	// Offset is the value for Topic.AcceptGaps that accepts Tombstones; 0 if the stop cannot be accepted.
 	Offset int64 `json:"offset,omitempty"`
 }
 
@@ -69,7 +69,6 @@ const (
 	Diverged   Cause = "diverged"   // the source has other records, or fewer
 	Recreated  Cause = "recreated"  // the source's topic has another id
 	Missing    Cause = "missing"    // the source has no such topic or partition
-	Gap        Cause = "gap"        // the source has deleted the next records; only older releases stop for that
 	Tombstones Cause = "tombstones" // the source may have removed tombstones or markers that were not copied
 	Corrupt    Cause = "corrupt"    // the source sent an invalid batch
 

@@ -398,7 +398,7 @@ func TestOnlyLastingRefusalsEndARun(t *testing.T) {
 
 func TestResumeAcceptsOnlyReportedGaps(t *testing.T) {
 	topic := survey.Topic{Mirror: &mirror.Topic{State: mirror.Mirroring, Counter: 4}, Partitions: []survey.Partition{
-		{ID: 0, Status: &mirror.Status{End: 5, SourceStart: 9, Stop: mirror.Problem{Cause: mirror.Gap, Offset: 9}}},
+		{Status: &mirror.Status{End: 5, SourceStart: 9, Stop: mirror.Problem{Cause: mirror.Tombstones, Offset: 9}}},
 		{ID: 1, Status: &mirror.Status{End: 5, SourceStart: 9, Stop: mirror.Problem{Cause: mirror.Diverged}}},
 		{ID: 2, Status: &mirror.Status{End: 5}},
 	}}

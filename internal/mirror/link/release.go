@@ -83,6 +83,6 @@ func (r *runner) sendReleases(ctx context.Context, x *round, gone map[string][]p
 	}
 }
 
-// keptFor are the refusals of a release that are no failure: the coordinator is of an earlier release of Weir, a local transaction
-// uses the group, or the brokers have no right to it and so have not copied it.
-var keptFor = []error{kerr.UnknownMemberID, kerr.GroupIDNotFound, kerr.UnstableOffsetCommit, kerr.GroupAuthorizationFailed}
+// keptFor are the refusals of a release that are no failure: a local transaction uses the group, or the brokers have
+// no right to it and so have not copied it.
+var keptFor = []error{kerr.UnstableOffsetCommit, kerr.GroupAuthorizationFailed}
