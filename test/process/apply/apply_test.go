@@ -178,8 +178,8 @@ func (c cluster) testPasswords(t *testing.T) {
 
 	const notOffered = "users: {app: {mechanisms: [SCRAM-SHA-256]}}"
 	c.apply(t, notOffered, 0, "stays valid")
-	c.apply(t, notOffered, 0, "was not stored")
-	c.apply(t, notOffered, 0, "? user app", "--check", "--yes")
+	c.apply(t, notOffered, 1, "add --yes")
+	c.apply(t, notOffered, 0, "? user app", "--check")
 	c.apply(t, notOffered, 0, "Stored 1 password again", "--yes")
 
 	c.apply(t, "acls: [{principal: User:app, cluster: true, allow: alter}]", 0, "Made")
