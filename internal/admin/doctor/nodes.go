@@ -60,7 +60,7 @@ func (c *Cluster) deadVoters() []Voter {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(c.Quorum.Voters), func(v Voter) bool {
-		return v.ID == c.Quorum.Leader || !v.Stalled && newest.Sub(v.Seen) < silent
+		return v.ID == c.Quorum.Leader || !v.Stalled && !v.Reformatted && newest.Sub(v.Seen) < silent
 	})
 }
 

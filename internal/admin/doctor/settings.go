@@ -47,7 +47,7 @@ var factorKeys = map[string]string{
 func brokerKeys() []string {
 	keys := append([]string{config.KeyFastDetection, maxRequestKey, autoRaiseKey, "process.roles", tier.StoreKey}, slowingKeys...)
 	keys = append(keys, rackKeys...)
-	keys = append(keys, retentionCheckKey)
+	keys = append(keys, retentionCheckKey, autoJoinKey)
 	for _, key := range factorKeys {
 		keys = append(keys, key)
 	}

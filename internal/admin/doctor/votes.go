@@ -8,6 +8,8 @@ import (
 	"weir/internal/cli"
 )
 
+const autoJoinKey = "controller.quorum.auto.join.enable"
+
 // voteless returns the controllers that are not voters: brokers that also have that role, and observers that are no brokers.
 func (c *Cluster) voteless() (ids []int32) {
 	if len(c.Quorum.Voters) == 0 || c.ControllersOnly {
@@ -47,6 +49,11 @@ func votelessControllers(c *Cluster) (out []Finding) {
 		}
 		if len(voters) == 2 {
 			f.Severity = Risk
+		}
+		// A script waits for health before it replaces the next node. One that adds the vote itself waits before that.
+		if c.Settings[id][autoJoinKey].Value == "true" {
+			f.Nodes = []int32{id}
+			f.Cures = []Cure{{What: "wait until it has copied the metadata; it then asks for its vote by itself"}}
 		}
 		out = append(out, f)
 	}
