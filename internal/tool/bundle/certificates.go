@@ -148,20 +148,19 @@ func verify(pair tls.Certificate, authorities []byte, names []string, now time.T
 	return nil
 }
 
-// readOwnCertificate returns the operator's key and certificate for a node, and their authorities, as PEM text.
-func readOwnCertificate(dir, host string, names []string, now time.Time) (keys, authorities []byte, err error) {
-	authorities, err = readAuthorities(filepath.Join(dir, "ca.crt"))
+// readOwnCertificate returns the operator's key and certificate for a node, and their authorities as PEM text.
+func readOwnCertificate(dir, host string, names []string, now time.Time) (tls.Certificate, []byte, error) {
+	authorities, err := readAuthorities(filepath.Join(dir, "ca.crt"))
 	if err != nil {
-		return nil, nil, err
+		return tls.Certificate{}, nil, err
 	}
 	path := filepath.Join(dir, host+".crt")
 	pair, err := readPair(path, filepath.Join(dir, host+".key"))
 	if err != nil {
-		return nil, nil, err
+		return tls.Certificate{}, nil, err
 	}
 	if err := verify(pair, authorities, names, now); err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", path, err)
+		return tls.Certificate{}, nil, fmt.Errorf("%s: %w", path, err)
 	}
-	keys, err = encodeKeystore(pair)
-	return keys, authorities, err
+	return pair, authorities, nil
 }

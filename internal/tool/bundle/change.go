@@ -90,6 +90,7 @@ func (f *folder) updateControllers(former []string) error {
 // Renew gives the bundles of some hosts, or of all, new keys and certificates.
 func Renew(e *cli.Env, o Options) error {
 	var hosts []string
+	var firstEnd time.Time
 	err := changeFolder(o, func(f *folder) error {
 		all := f.layout.listHosts()
 		wanted := o.Hosts
@@ -116,12 +117,13 @@ func Renew(e *cli.Env, o Options) error {
 				return err
 			}
 		}
+		firstEnd = slices.MinFunc(f.ends, time.Time.Compare)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	e.Printf("The nodes' new certificates are valid until %s.\n", o.Now.Add(o.ValidFor).Format(time.DateOnly))
+	e.Printf("The first of the new certificates ends on %s.\n", firstEnd.Format(time.DateOnly))
 	printSteps(e, o.Dir, hosts)
 	e.Println("A running node uses them within seconds, without a restart.")
 	return nil

@@ -35,6 +35,7 @@ type folder struct {
 	layout    Layout
 	authority tls.Certificate
 	pending   files
+	ends      []time.Time // of the pending certificates
 }
 
 // changeFolder lets a function change the layout and add files, and then writes both.
@@ -121,22 +122,23 @@ func (f *folder) addCertificates(n Node) error {
 	if err != nil {
 		return err
 	}
-	keys, err := encodeKeystore(pair)
-	if err != nil {
+	err = f.addKeystore(n, keystoreFiles{nodeKeyFile, authorityFile}, pair, encodeCertificates(f.authority.Leaf.Raw))
+	if err != nil || f.layout.Certificates == "" || !n.Broker {
 		return err
 	}
-	f.pending[filepath.Join(n.Host, nodeKeyFile)] = keys
-	f.pending[filepath.Join(n.Host, authorityFile)] = encodeCertificates(f.authority.Leaf.Raw)
-	if f.layout.Certificates == "" || !n.Broker {
-		return nil
+	pair, authorities, err := readOwnCertificate(f.layout.Certificates, n.Host, names, f.Now)
+	if err != nil {
+		return failf("--certificates needs ca.crt, and for each broker HOST.key and HOST.crt with its intermediates",
+			"%v", err)
 	}
-	keys, authorities, err := readOwnCertificate(f.layout.Certificates, n.Host, names, f.Now)
-	if errors.Is(err, fs.ErrNotExist) {
-		return failf("the folder of --certificates needs ca.crt, and HOST.crt and HOST.key for each broker", "%v", err)
-	}
-	f.pending[filepath.Join(n.Host, clientKeyFile)] = keys
-	f.pending[filepath.Join(n.Host, clientAuthorityFile)] = authorities
 	f.pending[clientAuthorityFile] = authorities
+	return f.addKeystore(n, keystoreFiles{clientKeyFile, clientAuthorityFile}, pair, authorities)
+}
+
+func (f *folder) addKeystore(n Node, store keystoreFiles, pair tls.Certificate, authorities []byte) (err error) {
+	f.ends = append(f.ends, pair.Leaf.NotAfter)
+	f.pending[filepath.Join(n.Host, store.trust)] = authorities
+	f.pending[filepath.Join(n.Host, store.keys)], err = encodeKeystore(pair)
 	return err
 }
 
