@@ -53,6 +53,5 @@ watches those for up to 10 s, to see whether they catch up.`,
 		}
 		return cluster.Drain(ctx, s, id)
 	})
-	cmd.Flags().Lookup(yesFlag).Usage = "do not ask; a script is not asked in any case"
 	return cmd
 }

@@ -44,10 +44,10 @@ func TestOwnCommandsShareOneGrammar(t *testing.T) {
 // A new command on a cluster must have the flags, or be named here.
 func TestExceptionsToTheGrammarAreKnown(t *testing.T) {
 	const readers = "list describe config show check explain protections info brokers health haproxy " +
-		"consume doctor top partition safe-to-stop export wait plan"
+		"consume doctor top partition safe-to-stop export wait plan settings"
 	exceptions := map[string]string{
 		dryRunFlag: readers + " produce backup console",
-		"output":   "backup restore console haproxy export",
+		"output":   "backup restore console haproxy export settings",
 	}
 	for _, cmd := range listOwnCommands(rootCommand()) {
 		for flag, names := range exceptions {

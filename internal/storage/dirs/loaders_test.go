@@ -11,10 +11,6 @@ import (
 )
 
 func TestLoadersFollowTheCoresUnlessTheKeyIsChanged(t *testing.T) {
-	static, _, err := config.Load("test", nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, c := range []struct {
 		set         string
 		cores, dirs int
@@ -31,12 +27,16 @@ func TestLoadersFollowTheCoresUnlessTheKeyIsChanged(t *testing.T) {
 		{"3", 16, 1, false, 3},
 		{"64", 2, 1, true, 64},
 	} {
-		settings := map[string]string{}
+		var file []byte
 		if c.set != "" {
-			settings["num.recovery.threads.per.data.dir"] = c.set
+			file = []byte("num.recovery.threads.per.data.dir=" + c.set)
+		}
+		static, _, err := config.Load("test", file, nil)
+		if err != nil {
+			t.Fatal(err)
 		}
 		node := &config.Node{LogDirs: make([]string, c.dirs)}
-		o := Options{Cores: c.cores}.WithSettings(config.NewEffective(static, settings, nil), node)
+		o := Options{Cores: c.cores}.WithSettings(config.NewEffective(static, nil, nil), node)
 		if got := o.countLoaders(c.seeks); got != c.want {
 			t.Errorf("%+v: %d loaders", c, got)
 		}
