@@ -106,7 +106,7 @@ func (m mirrored) failOver(b *Bench, tp topic) (pause, missing time.Duration) {
 	m.links.Cut("a")
 	defer m.links.Heal()
 	start := time.Now()
-	m.command(b, tp.name, "--failover", "--execute")
+	m.command(b, tp.name, "--failover", "--execute", "--yes")
 	first, err := writeToEach(b.Context(), b.manualProducer(m.destination), tp.name, "after the failover")
 	b.check(err)
 	pause = time.Since(start)

@@ -17,6 +17,7 @@ import (
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/metadata/mirror"
+	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 )
 
@@ -68,8 +69,12 @@ func linkSection(r *web.Request, v *survey.View, link *mirror.Link) g.Node {
 	if sum.Stopped > 0 {
 		stopped.Tone = ui.Bad
 	}
-	records, ms := v.KnownLag(topics...)
+	records, ms := cutover.MeasureLag(v, topics...)
 	lag := ui.Stat{Label: "Lag", Value: ui.Number(records), Note: "records"}
+	behind := ui.Stat{Label: "Behind by", Value: durationOrDash(ms), Note: "the slowest partition"}
+	if ms < 0 && sum.Partitions+sum.Unknown > 0 {
+		behind.Value = "unknown"
+	}
 	if records < 0 && sum.Partitions+sum.Unknown > 0 {
 		lag.Value, lag.Note = "unknown", "the source may have more records"
 	} else if records < 0 { // nothing is mirrored
@@ -77,7 +82,7 @@ func linkSection(r *web.Request, v *survey.View, link *mirror.Link) g.Node {
 	}
 	return g.Group{
 		ui.Stats(ui.Stat{Label: "Link " + link.Name, Value: v.LinkPhase(link), Note: "from " + link.Bootstrap},
-			lag, ui.Stat{Label: "Behind by", Value: durationOrDash(ms), Note: "the slowest partition"}, stopped),
+			lag, behind, stopped),
 		g.Map(v.Problems(link), func(problem string) g.Node {
 			return ui.Notice(ui.Warn, "Link "+link.Name+" does not copy everything", h.P(h.Class("wrap"), ui.Text(problem)))
 		}),
@@ -111,8 +116,8 @@ func durationOrDash(ms int64) string {
 }
 
 func topicTable(r *web.Request, v *survey.View, link string) ui.Table[survey.Topic] {
-	records := func(t survey.Topic) int64 { n, _ := v.KnownLag(t); return n }
-	ms := func(t survey.Topic) int64 { _, n := v.KnownLag(t); return n }
+	records := func(t survey.Topic) int64 { n, _ := cutover.MeasureLag(v, t); return n }
+	ms := func(t survey.Topic) int64 { _, n := cutover.MeasureLag(v, t); return n }
 	return ui.Table[survey.Topic]{
 		URL: &url.URL{Path: pagePath, RawQuery: r.URL.RawQuery}, Prefix: link + "-", Noun: "topics", Sort: "topic", PageSize: 25,
 		Search: survey.Topic.String, RowID: func(t survey.Topic) string { return t.ID.String() },

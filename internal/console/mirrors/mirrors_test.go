@@ -67,5 +67,5 @@ func TestPagesShowAMirrorAndAConflict(t *testing.T) {
 	paused.Counter, paused.Paused = paused.Counter+1, true
 	check(reader.Write(t.Context(), paused.Edits()))
 	c.Await(linksPath, "the source may have more records")
-	c.ExpectNone(c.Get(linksPath), `"Lag">0<`)
+	c.ExpectNone(c.Get(linksPath), `"Lag">0<`, `"Behind by">0`)
 }

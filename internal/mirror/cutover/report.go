@@ -37,6 +37,8 @@ type PartitionReport struct {
 	// SourceEnd is the source's end ContactAgeMs before the status was read. What was written later is in no report.
 	SourceEnd    int64
 	ContactAgeMs int64
+	// Paused is set if the partition was paused, and has not read the source since.
+	Paused bool
 	// Stop is why the partition had stopped copying, if it had.
 	Stop mirror.Problem
 	// MissingHead describes the older records that only the source has, if any.
@@ -53,6 +55,9 @@ type PartitionReport struct {
 // Missing returns how many offsets of the source are known to be missing, or -1. The ends of logs that differ do not tell.
 func (p PartitionReport) Missing() int64 {
 	if p.Cut < 0 || p.SourceEnd < 0 || p.Stop.Cause == mirror.Diverged || p.Stop.Cause == mirror.Recreated {
+		return -1
+	}
+	if p.Paused || p.Stop.Cause != "" && p.SourceEnd <= p.Cut { // it has not seen the source's new records
 		return -1
 	}
 	return max(0, p.SourceEnd-p.Cut)
@@ -93,12 +98,12 @@ func (r Report) ListMissingHeads() (lines []string) {
 }
 
 // Preview returns the report for topics as they are now.
-func Preview(topics []survey.Topic, link mirror.LinkStatus) Report {
-	return Report{}.update(topics, link)
+func Preview(v *survey.View, link string, topics []survey.Topic) Report {
+	return Report{}.update(v.State, topics, v.Links[link])
 }
 
 // update returns the report after another view. It keeps what leaders no longer say, as when a topic has ended.
-func (r Report) update(topics []survey.Topic, link mirror.LinkStatus) Report {
+func (r Report) update(state mirror.Set, topics []survey.Topic, link mirror.LinkStatus) Report {
 	earlier := map[uuid.UUID]TopicReport{}
 	for _, t := range r.Topics {
 		earlier[t.ID] = t
@@ -120,6 +125,9 @@ func (r Report) update(topics []survey.Topic, link mirror.LinkStatus) Report {
 			}
 			if i < len(t.Mirror.Cuts) && known.Cut != t.Mirror.Cuts[i].Offset { // what is known is about another offset
 				known.Cut, known.Open, known.OpenKnown = t.Mirror.Cuts[i].Offset, nil, false
+			}
+			if now := state.Summarize(t.Mirror).State; now != mirror.Stopping && !now.HasCuts() {
+				known.Paused = now == mirror.Paused
 			}
 			known.addStatus(t.Mirror, p)
 			out.Partitions = append(out.Partitions, known)

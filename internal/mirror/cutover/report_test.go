@@ -20,3 +20,50 @@ func TestFailoverReportsADivergedPartitionWithoutACount(t *testing.T) {
 		}
 	})
 }
+
+func TestFailoverOfAPausedMirrorHasNoCount(t *testing.T) {
+	for paused, want := range map[string][2]int64{"nothing": {0, 0}, "topic": {-1, 0}, "link": {-1, -1}} {
+		inBubble(t, paused, func(t *testing.T, m *model) {
+			link := m.state.Link("dr").Next()
+			link.Paused = paused == "link"
+			m.state = m.state.With(link.Edits()...)
+			if paused == "topic" {
+				m.set(m.topic("a").Next(mirror.Paused))
+			}
+			report, err := m.run(t.Context(), Options{Goal: Failover})
+			got := [2]int64{report.Topics[0].Partitions[0].Missing(), report.Topics[1].Partitions[0].Missing()}
+			if err != nil || got != want {
+				t.Errorf("missing %v, want %v: %v", got, want, err)
+			}
+		})
+	}
+}
+
+func TestPromotionOfAPausedMirrorHasACount(t *testing.T) {
+	inBubble(t, "", func(t *testing.T, m *model) {
+		m.set(m.topic("a").Next(mirror.Paused))
+		report, err := m.run(t.Context(), Options{Goal: Promote})
+		if p := report.Topics[0].Partitions[0]; err != nil || p.Missing() != 0 {
+			t.Errorf("%v, %+v", err, p)
+		}
+	})
+}
+
+func TestUnknownLagTimeIsNotZero(t *testing.T) {
+	down := mirror.Problem{Cause: mirror.Unreachable}
+	for name, c := range map[string]struct {
+		state  mirror.State
+		status mirror.Status
+		want   int64
+	}{
+		"caught up":   {mirror.Mirroring, mirror.Status{}, 0},
+		"unreachable": {mirror.Mirroring, mirror.Status{Retry: down, LagMs: 9000}, 9000},
+		"stopped":     {mirror.Mirroring, mirror.Status{Stop: down}, -1},
+		"paused":      {mirror.Paused, mirror.Status{LagMs: 200}, -1},
+	} {
+		topic := survey.Topic{Mirror: &mirror.Topic{State: c.state}, Partitions: []survey.Partition{{Status: &c.status}}}
+		if _, ms := MeasureLag(new(survey.View), topic); ms != c.want {
+			t.Errorf("%s: %d ms, want %d", name, ms, c.want)
+		}
+	}
+}

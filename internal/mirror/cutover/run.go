@@ -60,7 +60,7 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 		v, err := c.Read(ctx)
 		if err == nil {
 			s := p.decide(v, o.Clock.Now())
-			report = report.update(p.selectTopics(v), v.Links[o.Link])
+			report = report.update(v.State, p.selectTopics(v), v.Links[o.Link])
 			report.Waits = s.waits
 			if finished, outcome := p.isFinished(s); finished {
 				return report, outcome

@@ -135,7 +135,7 @@ func (s *session) cancel(ctx context.Context, o cutover.Options) error {
 }
 
 func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
-	report, n := cutover.Preview(topics, s.view.Links[link.Name]), countActive(topics)
+	report, n := cutover.Preview(s.view, link.Name, topics), countActive(topics)
 	if err := s.Print(s.cutTable(report)); err != nil {
 		return err
 	}
@@ -158,7 +158,9 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 	s.Reportf("\n%s will stop copying and take writes here.", cli.Count(n, "topic"))
 	s.reportLosses(report, "will be")
 	s.reportGroups(link, report.Link)
-	if s.sourceResponds(link) {
+	if backlog, age := measureBacklog(s.view, link.Name, topics); backlog > 0 && age < recentContact {
+		s.warnOfBacklog(backlog)
+	} else if s.sourceResponds(link) {
 		s.Hint("the source responded a moment ago; if it is still there, --promote loses nothing")
 	}
 	s.announcePreview("fail over")
@@ -275,7 +277,8 @@ func (s *session) cutTable(report cutover.Report) cli.Table {
 			} else if s.IsData() {
 				open = short.List(p.Open)
 			}
-			table.Add(t.Name, p.Partition, state, short.Number(p.Cut), short.Number(p.SourceEnd), short.Number(p.Missing()), s.durationCell(p.ContactAgeMs), open)
+			missing := s.markUnknown(short.Number(p.Missing()), p.Missing() < 0)
+			table.Add(t.Name, p.Partition, state, short.Number(p.Cut), short.Number(p.SourceEnd), missing, s.durationCell(p.ContactAgeMs), open)
 		}
 	}
 	return table
@@ -291,7 +294,8 @@ func (s *session) reportLosses(report cutover.Report, tense string) {
 	var missing, unknown, unlisted int64
 	for _, t := range report.Topics {
 		for _, p := range t.Partitions {
-			if missing += max(0, p.Missing()); p.Cut < 0 || p.SourceEnd < 0 {
+			missing += max(0, p.Missing())
+			if p.Missing() < 0 {
 				unknown++
 			}
 			if p.Stop.Cause != "" {
@@ -302,8 +306,12 @@ func (s *session) reportLosses(report cutover.Report, tense string) {
 			}
 		}
 	}
-	s.Reportf("Missing here: %s that the source was seen to have, and all that it took after the last contact.",
-		cli.Count(missing, "record"))
+	if missing == 0 && unknown > 0 {
+		s.Reportf("Missing here: an unknown number of records.")
+	} else {
+		s.Reportf("Missing here: %s that the source was seen to have, and all that it took after the last contact.",
+			cli.Count(missing, "record"))
+	}
 	if unknown > 0 {
 		s.Reportf("For %s the source's end is not known.", cli.Count(unknown, "partition"))
 	}

@@ -5,7 +5,7 @@
 //	show.go     --list and --describe
 //	pause.go    --pause and --resume
 //	end.go      --promote, --failover and --cancel
-//	consent.go  the surprises about which --failover asks
+//	consent.go  the surprises about which --failover, --reverse and --rejoin ask
 //	advice.go   the likely mistakes behind a result
 //	reverse.go  --reverse
 //	rejoin.go   --rejoin
@@ -227,6 +227,14 @@ func (s *session) durationCell(ms int64) any {
 		return short.Number(ms)
 	}
 	return (time.Duration(ms) * time.Millisecond).Round(100 * time.Millisecond).String()
+}
+
+// markUnknown replaces the cell of an unknown figure with a word, except in data, where it stays null.
+func (s *session) markUnknown(cell any, isUnknown bool) any {
+	if isUnknown && !s.IsData() {
+		return "unknown"
+	}
+	return cell
 }
 
 // durationColumn names a column of durations.

@@ -2,8 +2,11 @@ package mirror
 
 import (
 	"cmp"
+	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
@@ -105,7 +108,7 @@ func TestFailoverSoonAfterARejoinWarnsOfSkippedInputs(t *testing.T) {
 		s, out := newSession(Options{Action: Failover, Name: "dr"})
 		s.view.Topics = []survey.Topic{{Name: "results", Mirror: &mirror.Topic{State: mirror.Mirroring, SinceMs: 2000, Starts: []mirror.Cut{{}}}}}
 		s.view.Links = map[string]mirror.LinkStatus{"dr": {Recovered: map[uuid.UUID]int64{{}: recoveredMs}}}
-		s.reportLosses(cutover.Preview(s.view.Topics, s.view.Links["dr"]), "are")
+		s.reportLosses(cutover.Preview(s.view, "dr", s.view.Topics), "are")
 		if strings.Contains(out.String(), "may skip inputs") != warns {
 			t.Errorf("recovered from the rejoin at %d: %s", recoveredMs, out)
 		}
@@ -154,6 +157,49 @@ func TestFailoverAsksOnlyAboutSurprises(t *testing.T) {
 			if (err != nil) != (c.asks && !s.Yes) {
 				t.Errorf("%s, with --yes=%t: %v: %s", name, s.Yes, err, out)
 			}
+		}
+	}
+}
+
+func TestBacklogCountsOnlyAtASourceThatRespondsAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		contactEvery time.Duration
+		status       mirror.Status
+		state        mirror.State
+		want         int64
+	}{
+		"throttled":         {contactEvery: 2 * time.Second, status: mirror.Status{SourceEnd: 523}, want: 523},
+		"caught up":         {contactEvery: 2 * time.Second},
+		"lost a moment ago": {contactEvery: time.Hour, status: mirror.Status{SourceEnd: 523}},
+		"interrupted":       {contactEvery: time.Second, status: mirror.Status{SourceEnd: 523}, state: mirror.Stopping},
+		"unreachable": {
+			contactEvery: time.Second, status: mirror.Status{SourceEnd: 523, Retry: mirror.Problem{Cause: mirror.Unreachable}},
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			topics := []survey.Topic{{
+				Name: "a", Mirror: &mirror.Topic{Link: "dr", State: cmp.Or(c.state, mirror.Mirroring)},
+				Partitions: []survey.Partition{{Status: &c.status}},
+			}}
+			began := time.Now()
+			read := func(context.Context) (*survey.View, error) {
+				c.status.ContactAgeMs = (time.Since(began) % c.contactEvery).Milliseconds()
+				return &survey.View{Topics: topics}, nil
+			}
+			got, err := awaitLiveBacklog(t.Context(), read, "dr", topics)
+			if err != nil || got != c.want || time.Since(began) > recentContact {
+				t.Errorf("%s: %d records after %s, want %d: %v", name, got, time.Since(began), c.want, err)
+			}
+		})
+	}
+}
+
+func TestOnlyNewDropsNeedConsent(t *testing.T) {
+	for tl, asks := range map[tail]bool{{cut: 3, end: 4}: true, {cut: 3, end: 3}: false, {end: 4, begun: true}: false} {
+		s, out := newSession(Options{Action: Rejoin})
+		s.warnOfDrops([]tail{{cut: 9, end: 2}, tl})
+		if err := s.ConfirmIfWarned(t.Context(), "rejoin"); (err != nil) != asks {
+			t.Errorf("%+v: %v: %s", tl, err, out)
 		}
 	}
 }

@@ -78,6 +78,11 @@ func (s *session) truncateAndMirror(ctx context.Context, link mirror.Link, plan 
 	if err := cmp.Or(err, s.checkTails(tails)); err != nil {
 		return err
 	}
+	s.warnOfDrops(tails)
+	// Asking comes first, so that the check for writes is still fresh when the records are dropped.
+	if err := s.ConfirmIfWarned(ctx, "drop them and %s", s.o.Action); err != nil {
+		return err
+	}
 	if err := s.checkQuiet(ctx, plan); err != nil {
 		return err
 	}
@@ -173,6 +178,7 @@ type tail struct {
 	// compacted logs with a tail are copied whole, because the cleaner may have removed older values for those in the tail.
 	compacted  bool
 	onlyRemote bool // no disk has its beginning, so it cannot be kept
+	begun      bool // an earlier command has ordered the truncation
 }
 
 // readTails returns what it can, and the first failure.
@@ -199,7 +205,7 @@ func (s *session) readTails(ctx context.Context, plan []cutover.Reversal) (tails
 			if err := cmp.Or(err, ends[id].Err, starts[id].Err, localStarts[id].Err); err != nil && failure == nil && !r.Begun {
 				failure = fmt.Errorf("what %s-%d would drop is unknown: %w", r.Topic, i, err)
 			}
-			tails = append(tails, tail{r.Topic, i, cut.Offset, ends[id].At, has("cleanup.policy", "compact"), localStarts[id].At > max(cut.Offset, starts[id].At)})
+			tails = append(tails, tail{r.Topic, i, cut.Offset, ends[id].At, has("cleanup.policy", "compact"), localStarts[id].At > max(cut.Offset, starts[id].At), r.Begun})
 		}
 	}
 	return tails, failure
@@ -238,6 +244,7 @@ func (s *session) previewReverse(link *mirror.Link, topics int, tails []tail) er
 	s.Reportf("To be dropped: %s that only this cluster has, and any that are written until then.",
 		cli.Count(total, "record"))
 	s.Reportf("Each replica keeps them for %d days in a folder TOPIC-PARTITION.ID-stray of its log directory.", salvage.Retention/(24*time.Hour))
+	s.warnOfDrops(tails)
 	s.Hint("%s", s.directionAdvice())
 	s.announcePreview(string(s.o.Action))
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
+	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/short"
 )
@@ -17,9 +18,11 @@ func (s *session) list(context.Context) error {
 	for link := range s.view.State.Links() {
 		topics := s.view.Mirrors(link.Name)
 		sum := survey.Summarize(topics...)
-		lag, lagMs := s.view.KnownLag(topics...)
+		lag, lagMs := cutover.MeasureLag(s.view, topics...)
+		active := countActive(topics) > 0
 		t.Add(link.Name, link.Bootstrap, s.view.LinkPhase(link), countActive(topics), sum.Partitions, sum.Stopped,
-			short.Number(lag), s.durationCell(lagMs), len(s.view.Problems(link))+len(partitionProblems(topics)))
+			s.markUnknown(short.Number(lag), active && lag < 0), s.markUnknown(s.durationCell(lagMs), active && lagMs < 0),
+			len(s.view.Problems(link))+len(partitionProblems(topics)))
 	}
 	if len(t.Rows) == 0 {
 		s.Hint("this cluster has no links; weir mirror --create makes one")
@@ -115,8 +118,14 @@ func (s *session) partitionTable(topics []survey.Topic) cli.Table {
 			} else if t.Mirror.Err != nil {
 				trouble = t.Mirror.Err.Error()
 			}
+			lag, lagMs, active := s.view.CurrentLag(t, p), status.LagMs, !t.Mirror.Writable()
+			alone := survey.Topic{Mirror: t.Mirror, Partitions: []survey.Partition{p}}
+			if _, ms := cutover.MeasureLag(s.view, alone); active && ms < 0 {
+				lagMs = -1
+			}
 			table.Add(t.Name, p.ID, state, short.Number(status.End), short.Number(status.SourceEnd),
-				short.Number(s.view.CurrentLag(t, p)), s.durationCell(status.LagMs), optional(trouble))
+				s.markUnknown(short.Number(lag), active && lag < 0),
+				s.markUnknown(s.durationCell(lagMs), active && lagMs < 0), optional(trouble))
 		}
 	}
 	return table

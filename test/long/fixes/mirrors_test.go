@@ -60,7 +60,7 @@ func TestInterruptedPromotionAndReversal(t *testing.T) {
 	r.Produce(&kgo.Record{Topic: "t"})
 
 	source.Produce(&kgo.Record{Topic: "t", Value: []byte("late")})
-	source.Run(link + "--reverse --execute --quiet-period 10ms --source-bootstrap-server " + r.Node(1).Addr)
+	source.Run(link + "--reverse --execute --yes --quiet-period 10ms --source-bootstrap-server " + r.Node(1).Addr)
 	source.Follow(advice.Step{Finding: "keeps records that were dropped", Fix: "read copies", Stays: true, Prints: "payload: late"})
 }
 

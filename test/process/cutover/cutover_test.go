@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -36,7 +37,8 @@ func TestFailoverReverseAndPromote(t *testing.T) {
 	main.Kill(t)
 	backup.ok(dr+"--failover", "on orders-0 from offset 2", "nothing was changed")
 	backup.fails(dr+"--failover --execute", "orders: it is paused")
-	backup.ok(dr+"--failover --execute --yes", "orders 0 failed-over 3 ", "on orders-0 from offset 2", "may skip inputs")
+	backup.ok(dr+"--failover --execute --yes", "orders 0 failed-over 3 ", "on orders-0 from offset 2", "may skip inputs",
+		"Missing here: an unknown number")
 	backup.send(backup.client(), "orders", "c")
 	backup.eventually(dr+"--failover --execute", "on orders-0 from offset 2", "the source's end is not known")
 	backup.wantRecords("orders", "0:a 1:b 4:c")
@@ -45,7 +47,8 @@ func TestFailoverReverseAndPromote(t *testing.T) {
 	main.WaitLeaders(t)
 	reverse := dr + "--reverse --quiet-period 10ms --source-bootstrap-server " + backup.Addr
 	main.eventually(reverse, "orders 0 3 4 1", "nothing was changed")
-	main.ok(reverse+" --execute", "orders 0 1 1 "+main.LogDirs[0])
+	main.fails(reverse+" --execute", "--reverse drops 1 record", "add --yes")
+	main.ok(reverse+" --execute --yes", "orders 0 1 1 "+main.LogDirs[0])
 	main.ok(reverse+" --execute", "Reversed 1 topic")
 	main.wantRecords("orders", "0:a 1:b 4:c")
 	backup.fails(dr+"--rejoin --topics orders --execute", "the source was reversed")
@@ -102,7 +105,10 @@ func TestDeletedRecordsAreReported(t *testing.T) {
 	main.send(producer, "orders", "b", "c")
 	main.deleteBefore("orders", 2)
 	backup.ok(dr + "--pause")
-	backup.ok("mirror --list --output json", `"state": "paused"`)
+	backup.ok("mirror --list --output json", `"state": "paused"`, `"lag": null`, `"lagTimeMs": null`)
+	backup.ok("mirror --list", "unknown unknown")
+	backup.ok(dr+"--describe", "unknown unknown")
+	backup.ok(dr+"--failover --output json", `"missing": null`)
 	backup.fails(dr+"--promote --execute", "the link is paused")
 	backup.ok(dr+"--resume", "Resumed link dr")
 	backup.eventually(dr+"--describe", "orders 0 mirroring 3 3 0")
@@ -162,4 +168,20 @@ func TestCreateNamesWhatIsWrong(t *testing.T) {
 	if all := out.Stdout + backup.LogText(t); !strings.Contains(out.Stdout, `"throttle": 1000000`) || strings.Contains(all, testnode.Password(testnode.AdminUser)) {
 		t.Errorf("the throttle is missing, or the password is shown:\n%s", all)
 	}
+}
+
+func TestFailoverAsksOnlyWhileTheSourceOfABacklogResponds(t *testing.T) {
+	t.Parallel()
+	main, backup := startSites(t, testnode.Options{})
+	main.create("orders")
+	producer, value := main.client(), make([]byte, 900_000)
+	for range 20 {
+		rand.Read(value)
+		main.send(producer, "orders", string(value))
+	}
+	backup.ok(dr + "--create --topics orders --throttle 10KB/s --source-bootstrap-server " + main.Addr)
+	backup.eventually(dr+"--failover", "the source still responds")
+	backup.fails(dr+"--failover --execute", "--promote copies them first", "add --yes")
+	main.Kill(t)
+	backup.ok(dr+"--failover --execute", "failed-over", "records that the source was seen to have")
 }

@@ -27,7 +27,7 @@ func TestDroppedRecordsCanBeProducedAgain(t *testing.T) {
 		return strings.Split(testnode.Weir(t, "", "consume", "orders", "-o", "json", "-b", s.Addr).Stdout, "\n")
 	}
 	want := strings.Join(consume(main)[:3], "\n") + "\n"
-	main.ok(reverse + " --execute")
+	main.ok(reverse + " --execute --yes")
 
 	kept, err := filepath.Glob(filepath.Join(main.LogDirs[0], "orders-0.*-stray", "*.log"))
 	check(t, err)

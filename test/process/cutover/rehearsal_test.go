@@ -39,18 +39,19 @@ func TestFailoverIsRehearsedTwice(t *testing.T) {
 		cut := 2*round + 1
 		txn := main.begin("orders", "live")
 		backup.eventually(dr+"--describe", fmt.Sprintf("orders 0 mirroring %d ", cut))
-		backup.ok(dr+"--failover --execute", "These open transactions are aborted")
+		backup.ok(dr+"--failover --execute --yes", "These open transactions are aborted")
 		check(t, txn.EndTransaction(t.Context(), kgo.TryCommit))
 		backup.send(backup.client(), "orders", "trial")
 
 		backup.fails(dr+"--resume", "where are the clients?")
-		main.fails(dr+"--reverse --execute --quiet-period 10m --source-bootstrap-server "+backup.Addr, "load: it is being written", "--rejoin")
+		main.fails(dr+"--reverse --execute --yes --quiet-period 10m --source-bootstrap-server "+backup.Addr, "load: it is being written", "--rejoin")
 		stopTrial := backup.keepWriting("load")
-		backup.fails(dr+"--rejoin --topics .* --execute --quiet-period 10m", "load: it is being written")
+		backup.fails(dr+"--rejoin --topics .* --execute --yes --quiet-period 10m", "load: it is being written")
 		stopTrial()
 
 		backup.ok(dr+"--rejoin --topics .*", fmt.Sprintf("orders 0 %d %d 2", cut, cut+2), "nothing was changed")
-		backup.ok(dr+"--rejoin --topics .* --execute --quiet-period 10ms", "orders 0 2 1 "+backup.LogDirs[0], "Rejoined 2 topics")
+		backup.fails(dr+"--rejoin --topics .* --execute", "--rejoin drops", "add --yes")
+		backup.ok(dr+"--rejoin --topics .* --execute --yes --quiet-period 10ms", "orders 0 2 1 "+backup.LogDirs[0], "Rejoined 2 topics")
 		want += fmt.Sprintf(" %d:live", cut-1)
 		backup.wantRecords("orders", want[1:])
 	}
@@ -86,7 +87,7 @@ func TestRejoinedMirrorServesNoRehearsalFromItsStore(t *testing.T) {
 		keepLocally("1")
 		backup.eventually("get-offsets --topic orders --time earliest-local", fmt.Sprintf("orders:0:%d\n", end))
 	}
-	const rejoin = dr + "--rejoin --topics orders --execute --quiet-period 0s"
+	const rejoin = dr + "--rejoin --topics orders --execute --yes --quiet-period 0s"
 	sendLive()
 	for _, offloaded := range []bool{true, false} {
 		backup.ok(dr + "--failover --execute")

@@ -38,7 +38,7 @@ func TestMirrorWithoutSchemasIsReported(t *testing.T) {
 	run(false, mirror+"--rejoin --topics .*")
 	run(true, mirror+"--rejoin --topics orders --execute")
 	run(true, "doctor")
-	run(false, mirror+"--rejoin --topics _schemas --execute")
+	run(false, mirror+"--rejoin --topics _schemas --execute --yes")
 	run(false, "doctor")
 
 	// The rejoin has emptied the topic, which the registry's memory can hide. An empty one may be deleted.
@@ -102,6 +102,6 @@ func TestMirrorFailoverSkipsLostIDs(t *testing.T) {
 	wantError(t, checkSchema(t, backup, 2, ""), 40403, "")
 	backup.Restart(t)
 	wantID(t, backup, "c", id+1)
-	mirror(" --rejoin --topics _schemas --execute")
+	mirror(" --rejoin --topics _schemas --execute --yes")
 	testnode.Until(t, testnode.Patience, "the lost schema", func() error { return checkSchema(t, backup, 2, "lost") })
 }
