@@ -197,7 +197,8 @@ func checkCordoned(cordoned, dirs []string) string {
 // apply if the old or the new value is not the number in use.
 func (e *Effective) checkThreads(next *Effective) string {
 	for _, key := range []string{
-		"num.network.threads", "num.io.threads", "num.replica.fetchers", "background.threads",
+		"num.network.threads", "num.io.threads", "num.replica.fetchers", "num.recovery.threads.per.data.dir",
+		"background.threads",
 	} {
 		was, want := e.Int(key), next.Int(key)
 		var how string

@@ -11,9 +11,9 @@ const fileOnlyReason = "it is read at start only, from the configuration file"
 // IsFileOnly reports whether nodes read a key only from their files, although Apache Kafka would store it.
 // ValidateBroker refuses the keys that Kafka does not store.
 func IsFileOnly(name string) bool {
-	if k, known := Lookup(ScopeBroker, name); known {
-		// Kafka needs the providers beside a stored reference. Weir checks such a reference against the file's.
-		return k.atStartOnly && !k.perListener && name != "config.providers"
+	// Kafka calls these dynamic, or else refuses them. A request that it carries out must not fail here.
+	if _, known := Lookup(ScopeBroker, name); known {
+		return false
 	}
 	for _, key := range []string{keyStoragePrefix, keyMetadataPrefix} {
 		if k, _ := Lookup(ScopeBroker, key); strings.HasPrefix(name, *k.Default) {

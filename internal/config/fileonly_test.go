@@ -8,7 +8,7 @@ import (
 func TestKeysOfTheFileCannotBeStored(t *testing.T) {
 	for name, refused := range map[string]bool{
 		keySuperUsers: true, keyAllowIfNoACL: true, "rsm.config.storage.root": true, "zookeeper.connect": true,
-		"num.recovery.threads.per.data.dir": true, "sasl.mechanism.inter.broker.protocol": true,
+		"num.recovery.threads.per.data.dir": false, "sasl.mechanism.inter.broker.protocol": false,
 		"config.providers": false, "config.providers.file.class": false, "log.retention.ms": false,
 		"listener.name.a.sasl.jaas.config": false, "a.plugin.key": false,
 	} {
@@ -31,12 +31,9 @@ func TestStoredKeyOfTheFileIsNotShownAsInForce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const threads = "num.recovery.threads.per.data.dir"
-	stored := map[string]string{keySuperUsers: "User:b", threads: "4"}
-	e := NewEffective(static, stored, stored)
-	for name, want := range map[string]int8{keySuperUsers: SourceStatic, threads: SourceDefault} {
-		if entry, _ := e.Describe(name); entry.Source != want || NotTaken(name) == "" {
-			t.Errorf("%s has the source %d, and the warning %q", name, entry.Source, NotTaken(name))
-		}
+	stored := map[string]string{keySuperUsers: "User:b"}
+	entry, _ := NewEffective(static, stored, stored).Describe(keySuperUsers)
+	if entry.Source != SourceStatic || NotTaken(keySuperUsers) == "" {
+		t.Errorf("the source is %d, and the warning %q", entry.Source, NotTaken(keySuperUsers))
 	}
 }

@@ -11,6 +11,10 @@ import (
 )
 
 func TestLoadersFollowTheCoresUnlessTheKeyIsChanged(t *testing.T) {
+	static, _, err := config.Load("test", nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		set         string
 		cores, dirs int
@@ -27,16 +31,12 @@ func TestLoadersFollowTheCoresUnlessTheKeyIsChanged(t *testing.T) {
 		{"3", 16, 1, false, 3},
 		{"64", 2, 1, true, 64},
 	} {
-		var file []byte
+		settings := map[string]string{}
 		if c.set != "" {
-			file = []byte("num.recovery.threads.per.data.dir=" + c.set)
-		}
-		static, _, err := config.Load("test", file, nil)
-		if err != nil {
-			t.Fatal(err)
+			settings["num.recovery.threads.per.data.dir"] = c.set
 		}
 		node := &config.Node{LogDirs: make([]string, c.dirs)}
-		o := Options{Cores: c.cores}.WithSettings(config.NewEffective(static, nil, nil), node)
+		o := Options{Cores: c.cores}.WithSettings(config.NewEffective(static, settings, nil), node)
 		if got := o.countLoaders(c.seeks); got != c.want {
 			t.Errorf("%+v: %d loaders", c, got)
 		}
