@@ -2,6 +2,7 @@ package monitoring
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -100,11 +101,17 @@ type series struct {
 
 type scraped []series
 
-func scrape(t *testing.T, nodes ...*testnode.Node) (all scraped) {
+func (c *cluster) scrape(t *testing.T, nodes ...*testnode.Node) (all scraped) {
 	t.Helper()
 	client := http.Client{Timeout: testnode.Patience}
+	prefix := "http://"
+	if c.Secured != nil {
+		client.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: c.Secured.CA.Pool()}}
+		defer client.CloseIdleConnections()
+		prefix = "https://" + testnode.AdminUser + ":" + testnode.Password(testnode.AdminUser) + "@"
+	}
 	for _, n := range nodes {
-		res, err := client.Get("http://" + n.Prop(metricsKey) + "/metrics")
+		res, err := client.Get(prefix + n.Prop(metricsKey) + "/metrics")
 		check(t, err)
 		parser := expfmt.NewTextParser(model.LegacyValidation)
 		families, err := parser.TextToMetricFamilies(res.Body)

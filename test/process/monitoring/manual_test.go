@@ -47,7 +47,7 @@ func (c *cluster) testManual(t *testing.T) {
 	const fullIn = "weir_disk_full_in_seconds" // no disk fills here either
 	rows[fullIn] = "gauge     " + fullIn + "{dir}\n"
 	rows[hidden] = "gauge     " + hidden + "{reason}\n" // only with an authorizer
-	for _, s := range scrape(t, c.Nodes...) {
+	for _, s := range c.scrape(t, c.Nodes...) {
 		if strings.HasPrefix(s.name, "go_") || strings.HasPrefix(s.name, "process_") {
 			continue
 		}

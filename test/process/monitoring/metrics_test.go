@@ -44,7 +44,7 @@ func TestMetrics(t *testing.T) {
 
 func (c *cluster) until(t *testing.T, what string, nodes []*testnode.Node, ok func(scraped) []error) {
 	t.Helper()
-	testnode.Until(t, testnode.Patience, what, func() error { return errors.Join(ok(scrape(t, nodes...))...) })
+	testnode.Until(t, testnode.Patience, what, func() error { return errors.Join(ok(c.scrape(t, nodes...))...) })
 }
 
 func (c *cluster) testValues(t *testing.T) {
@@ -148,7 +148,7 @@ func TestLostAndAbortedRecords(t *testing.T) {
 func (c *cluster) testNames(t *testing.T) {
 	list, err := os.ReadFile("testdata/names.txt")
 	check(t, err)
-	all := scrape(t, c.Nodes...)
+	all := c.scrape(t, c.Nodes...)
 	for line := range strings.Lines(string(list)) {
 		words := strings.Fields(line)
 		if words[0] == "#" {
@@ -198,7 +198,7 @@ func (c *cluster) testFollowerLag(t *testing.T) {
 	const records = 30
 	c.createTopic(t, "moved", 1, 1, map[string]*string{"follower.replication.throttled.replicas": new("*")})
 	c.produce(t, "moved", 0, records)
-	leader := scrape(t, c.Nodes...).find("kafka_log_log_size", "topic", "moved")[0].node
+	leader := c.scrape(t, c.Nodes...).find("kafka_log_log_size", "topic", "moved")[0].node
 	follower := c.Node(leader%3 + 1)
 	_, err := c.admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "follower.replication.throttled.rate", Value: new("1")}})
 	check(t, err)
@@ -227,7 +227,7 @@ func (c *cluster) testLimit(t *testing.T) {
 			all.positive("kafka_consumergroup_lag_sum", "consumergroup", "billing"),
 		}
 	})
-	scrape(t, c.Nodes...)
+	c.scrape(t, c.Nodes...)
 	if n := strings.Count(c.Node(1).LogText(t), "raise weir.metrics.offsets.limit"); n != 1 {
 		t.Errorf("the cut was logged %d times", n)
 	}
@@ -239,7 +239,7 @@ func (c *cluster) testLimit(t *testing.T) {
 }
 
 func (c *cluster) testDeadLeader(t *testing.T) {
-	before := scrape(t, c.Nodes...)
+	before := c.scrape(t, c.Nodes...)
 	coordinator, victim := c.Node(before.find("kafka_consumergroup_lag")[0].node), c.Node(2)
 	if victim == coordinator {
 		victim = c.Node(3)

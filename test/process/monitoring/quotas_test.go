@@ -35,7 +35,7 @@ func (c *cluster) testQuotas(t *testing.T) {
 		_, err = c.admin.DeleteTopic(t.Context(), topic)
 		check(t, err)
 
-		all := scrape(t, c.Nodes...)
+		all := c.scrape(t, c.Nodes...)
 		errs := []error{all.none("kafka_server_produce_byte_rate", "client_id", "kgo")}
 		for _, name := range []string{
 			"produce_byte_rate", "produce_throttle_time", "fetch_byte_rate", "request_request_time",
