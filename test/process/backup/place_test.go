@@ -123,7 +123,7 @@ func (p place) runReader(t *testing.T, args ...string) {
 	startProcess(t, exec.Command(testnode.Binary(t), append(args, p.from...)...)).expectSuccess(t)
 }
 
-// restorer fills and starts a newly formatted cluster.
+// restorer fills and starts a newly formatted cluster. It accepts the warning that a short --keep may delete the point.
 type restorer func(p place, t *testing.T, c *testnode.Cluster, point int64)
 
 var restorers = map[string]restorer{"offline": place.restoreOffline, "running": place.restoreRunning}
@@ -135,14 +135,15 @@ func (p place) restoreOffline(t *testing.T, c *testnode.Cluster, point int64) {
 	}
 	brokers := strings.Join(ids, ",")
 	for _, n := range c.Nodes {
-		p.runRestore(t, "--point", fmt.Sprint(point), "-c", n.Properties(), "--brokers", brokers, "--execute")
+		p.runRestore(t, "--point", fmt.Sprint(point), "-c", n.Properties(), "--brokers", brokers,
+			"--execute", "--yes")
 	}
 	c.Start(t)
 }
 
 func (p place) restoreRunning(t *testing.T, c *testnode.Cluster, point int64) {
 	c.Start(t)
-	p.runRestore(t, "--point", fmt.Sprint(point), "-b", joinAddresses(c), "--execute")
+	p.runRestore(t, "--point", fmt.Sprint(point), "-b", joinAddresses(c), "--execute", "--yes")
 }
 
 // process is a command in the background. The end of the test kills it.
