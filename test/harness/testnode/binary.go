@@ -62,7 +62,8 @@ func buildWeir() (string, error) {
 	}
 	path := filepath.Join(root, "bin", "weir-under-test")
 	build := exec.Command("go", "build", "-buildvcs=false", "-tags", "faults", "-ldflags=-w", "-o", path, "./cmd/weir")
-	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0") // also under the race detector, which needs cgo
+	// The race detector's settings would make this a second build, from the standard library on.
+	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0", "GOEXPERIMENT=")
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/weir: %w\n%s", err, out)
 	}
