@@ -88,7 +88,8 @@ func openStore(t testing.TB, o options, selected []group) *store {
 		s.file.Results = published.Results
 	}
 	if obstacle != "" {
-		s.target = filepath.Join(root, "test", "out", "_bench") // the underscore keeps test/lint from checking its links
+		// the underscore keeps test/lint from checking its links
+		s.target = filepath.Join(root, "test", "out", "_bench")
 		logf("the manual stays as it is, because %s; results and pages go to %s", obstacle, s.target)
 	}
 	return s

@@ -60,7 +60,8 @@ type RefusedTopic struct {
 func (c *Cluster) ReadTopics(
 	ctx context.Context, conn *client.Client, source int32, names ...string,
 ) ([]RefusedTopic, error) {
-	resp, err := client.SendTo[*kmsg.MetadataResponse](ctx, conn, "listTopics", source, client.MetadataRequest(names...))
+	resp, err := client.SendTo[*kmsg.MetadataResponse](ctx, conn, "listTopics", source,
+		client.MetadataRequest(names...))
 	if err != nil {
 		return nil, err
 	}

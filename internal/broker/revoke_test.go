@@ -155,7 +155,8 @@ func TestDeletionClosesOnlyThatUsersConnections(t *testing.T) {
 	encode := base64.RawURLEncoding.EncodeToString
 	token := encode([]byte(`{"alg":"none"}`)) + "." + encode([]byte(`{"sub":"jo","exp":99999999999}`)) + "."
 	others := []net.Conn{
-		r.connect(asUser("kim")), r.connect(plainLogin(marker + "-old")), r.connect(oauth.Auth{Token: token}.AsMechanism()),
+		r.connect(asUser("kim")), r.connect(plainLogin(marker + "-old")),
+		r.connect(oauth.Auth{Token: token}.AsMechanism()),
 	}
 	var crowd []net.Conn
 	for range 10 {

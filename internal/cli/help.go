@@ -72,7 +72,8 @@ func (j *Jopt) suggest(name string) string {
 
 // Similar says whether somebody who typed name may have meant other.
 func Similar(name, other string) bool {
-	return len(name) > 2 && (strings.HasPrefix(other, name) || strings.HasPrefix(name, other) || spelling.IsWithin(name, other, 2))
+	return len(name) > 2 &&
+		(strings.HasPrefix(other, name) || strings.HasPrefix(name, other) || spelling.IsWithin(name, other, 2))
 }
 
 // Page implements Syntax.

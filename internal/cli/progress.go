@@ -45,7 +45,8 @@ func (p *Progress) line(done int64, took time.Duration) string {
 	if p.total <= 0 {
 		return fmt.Sprintf("%s%s, %s/s", format(done), unit, format(int64(rate)))
 	}
-	text := fmt.Sprintf("%3d %%  %s of %s%s, %s/s", done*100/p.total, format(done), format(p.total), unit, format(int64(rate)))
+	text := fmt.Sprintf("%3d %%  %s of %s%s, %s/s", done*100/p.total, format(done), format(p.total), unit,
+		format(int64(rate)))
 	if rate > 0 && done < p.total {
 		text += ", " + amount.Roughly(float64(p.total-done)/rate) + " left"
 	}

@@ -54,7 +54,8 @@ func ValidateBroker(overrides map[string]string, perBroker bool) error {
 	case len(static) > 0:
 		return refuseKeys(notDynamic, static)
 	case len(security) > 0:
-		return refuseKeys("These security configs can be dynamically updated only per-listener using the listener prefix", security)
+		return refuseKeys("These security configs can be dynamically updated only per-listener using the listener "+
+			"prefix", security)
 	}
 	for _, name := range names {
 		k, _, ok := BaseKey(name)
@@ -72,7 +73,8 @@ func ValidateBroker(overrides map[string]string, perBroker bool) error {
 		return err
 	}
 	if !perBroker && len(oneBroker) > 0 {
-		return refuseKeys("Cannot update these configs at default cluster level, broker id must be specified", oneBroker)
+		return refuseKeys("Cannot update these configs at default cluster level, broker id must be specified",
+			oneBroker)
 	}
 	return nil
 }

@@ -14,7 +14,8 @@ func TestKeysOfTheFileCannotBeStored(t *testing.T) {
 	} {
 		stored := map[string]string{name: "2"}
 		for _, before := range []map[string]string{nil, {name: "1"}} {
-			if err := RefuseFileOnly(before, stored); (err != nil) != refused || refused && !strings.Contains(err.Error(), name) {
+			err := RefuseFileOnly(before, stored)
+			if (err != nil) != refused || refused && !strings.Contains(err.Error(), name) {
 				t.Errorf("%s after %v: %v", name, before, err)
 			}
 		}

@@ -185,7 +185,8 @@ func (ld *loader) markGaps(findings audit.Findings) error {
 		if f.Kind != audit.Gap || slices.Contains(ld.orphans, f.Offset) || slices.ContainsFunc(ld.segments, startsAt(f.Offset)) {
 			continue
 		}
-		file, err := l.fs.Open(segment.Path(ld.o.Dir, f.Offset, segment.ExtIndex, ""), os.O_WRONLY|os.O_CREATE, vfs.FileMode)
+		file, err := l.fs.Open(segment.Path(ld.o.Dir, f.Offset, segment.ExtIndex, ""), os.O_WRONLY|os.O_CREATE,
+			vfs.FileMode)
 		if diskFull(err) {
 			l.logger.Warn("cannot mark a missing segment; the next start may overlook it", "partition", l.name, "offset", f.Offset, "err", err)
 			continue

@@ -73,7 +73,8 @@ func checkLayers(t *tree, layers map[string]layer) []Problem {
 		}
 		l, ok := layerOf(layers, from)
 		if !ok {
-			out = append(out, f.problem(f.ast.Package, "package %s has no line in test/lint/layers.txt; add one with its tier", from)...)
+			out = append(out, f.problem(f.ast.Package,
+				"package %s has no line in test/lint/layers.txt; add one with its tier", from)...)
 			continue
 		}
 		for _, spec := range f.ast.Imports {
@@ -103,7 +104,8 @@ func (l layer) forbids(layers map[string]layer, from, to string, test bool) stri
 	case target.tier > l.tier:
 		return fmt.Sprintf("%s (tier %d) must not import %s (tier %d): imports go down; let the upper package pass in what is needed, as a value or a small interface declared here", from, l.tier, to, target.tier)
 	}
-	return fmt.Sprintf("%s must not import %s of its own tier %d: declare a small interface for what is needed, or, when the direction is right for good, add the arrow in test/lint/layers.txt", from, to, l.tier)
+	return fmt.Sprintf("%s must not import %s of its own tier %d: declare a small interface for what is needed, "+
+		"or, when the direction is right for good, add the arrow in test/lint/layers.txt", from, to, l.tier)
 }
 
 // thirdParty lists the modules that only some folders may import, with the reason.

@@ -215,7 +215,8 @@ func runSeeds(t *testing.T, seeds []uint64) (total Counters) {
 	workers.Wait()
 	if len(failed) > 0 {
 		slices.Sort(failed)
-		t.Errorf("%d seeds failed: %v\nreplay one: go test ./test/sim -v -run 'TestSeed$' -seed %d", len(failed), failed, failed[0])
+		t.Errorf("%d seeds failed: %v\nreplay one: go test ./test/sim -v -run 'TestSeed$' -seed %d", len(failed),
+			failed, failed[0])
 	}
 	return total
 }

@@ -27,7 +27,8 @@ func endangeredState(c *Cluster) []Finding {
 			Title:    fmt.Sprintf("the settings of %s would delete its coordinators' state", t.Name),
 			Why: "Weir's brokers ignore its " + some(keys) +
 				"; a broker of Apache Kafka would delete records that are still needed",
-			Cures: []Cure{{What: "give the topic its proper cleanup settings", Command: c.setTopic(t.Name, config.SafeStateSettings(t.Name))}},
+			Cures: []Cure{{What: "give the topic its proper cleanup settings",
+				Command: c.setTopic(t.Name, config.SafeStateSettings(t.Name))}},
 		})
 	}
 	return out

@@ -94,7 +94,8 @@ func TestSettingValues(t *testing.T) {
 		"preallocate: no": "false", "preallocate: On": "true", "min.cleanable.dirty.ratio: .50": "0.5",
 		"cleanup.policy: [compact, delete]": "compact,delete", "message.format.version: 3.0": "3.0",
 		"retention.ms: 007": refused, "retention.ms: 1.000": refused, "retention.ms: 1,000": "1000",
-		"retention.ms: 1,5": refused, "retention.ms: 0x10": refused, "retention.ms: 1:30": refused, "retention.ms: 1M": refused,
+		"retention.ms: 1,5": refused, "retention.ms: 0x10": refused, "retention.ms: 1:30": refused,
+		"retention.ms: 1M": refused,
 		"retention.ms: no": refused, "retention.ms:": refused, "retention.ms: 1e99": refused,
 		"retention.ms: 1e-1": refused, "preallocate: 1": refused, "min.cleanable.dirty.ratio: NaN": refused,
 	} {

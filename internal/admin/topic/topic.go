@@ -22,6 +22,7 @@ func refuseInternal(t admin.Topic) error {
 func warnOfSchemas(p *admin.Preview, t admin.Topic) {
 	if t.Name == config.RegistryTopic {
 		p.Warnf(admin.RiskDeletesRecords,
-			"%s holds the schema registry's schemas. Without them, Avro and Protobuf records cannot be decoded.", t.Name)
+			"%s holds the schema registry's schemas. Without them, Avro and Protobuf records cannot be decoded.",
+			t.Name)
 	}
 }

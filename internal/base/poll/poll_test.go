@@ -18,7 +18,8 @@ func TestUntil(t *testing.T) {
 			}
 		}
 		cause := errors.New("cause")
-		if err := Until(t.Context(), time.Second, func() (bool, error) { return false, cause }); !errors.Is(err, cause) {
+		err := Until(t.Context(), time.Second, func() (bool, error) { return false, cause })
+		if !errors.Is(err, cause) {
 			t.Errorf("after a failed step: %v", err)
 		}
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, cause)

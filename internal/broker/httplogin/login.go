@@ -41,7 +41,7 @@ const (
 	maxGroups   = 200_000 // of all sessions together
 	// queueTimeout is how long a login waits for its turn.
 	queueTimeout = 10 * time.Second
-	// sessionTime is how long accepted credentials are not checked again, and so how long a replaced password still works.
+	// sessionTime is how long accepted credentials are not checked again, so a replaced password works that long.
 	sessionTime = 3 * time.Second
 	// refusalTime is the same for wrong ones, so that many clients with one old password do not take all turns.
 	refusalTime = time.Second

@@ -168,8 +168,9 @@ func (d *Dialer) checkLogin(at *image.Broker) error {
 
 func (d *Dialer) warnOfNoLogin(at *image.Broker, cause error) {
 	d.o.Logger.Warn("this controller cannot log in at brokers: a silent broker is fenced only when its session ends, balancing gets no reports, "+
-		"and partitions on brokers of Apache Kafka get no leader after a power cut", "broker", at.ID, "cause", cause, "hint",
-		"give controllers the brokers' inter.broker.listener.name, its listener.security.protocol.map entry, and its ssl.* and sasl.* settings")
+		"and partitions on brokers of Apache Kafka get no leader after a power cut", "broker", at.ID, "cause", cause,
+		"hint", "give controllers the brokers' inter.broker.listener.name, its listener.security.protocol.map entry, "+
+			"and its ssl.* and sasl.* settings")
 }
 
 // LivenessRoutes returns the routes on which a controller watches for a broker's exit.

@@ -31,7 +31,8 @@ func TestOnlyAFutureTimeWithoutAZoneIsDoubted(t *testing.T) {
 			t.Errorf("%q in UTC: %v", text, err)
 		}
 	}
-	if got := DescribeTime(now.Add(7*time.Hour), now); got != "2026-01-31 19:00:00 UTC (2026-02-01 03:00:00 local time), 7 h in the future" {
+	const want = "2026-01-31 19:00:00 UTC (2026-02-01 03:00:00 local time), 7 h in the future"
+	if got := DescribeTime(now.Add(7*time.Hour), now); got != want {
 		t.Error(got)
 	}
 }

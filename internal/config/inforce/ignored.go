@@ -102,14 +102,17 @@ func (x Ignored) Reason() string {
 func (x Ignored) Commands() (commands []string) {
 	switch {
 	case x.Winner.Source == Topic && x.Key.CreatesKey != config.Partitions:
-		return []string{fmt.Sprintf("weir configs --alter --topic %s --add-config %s", x.Key.Creates, escape.ShellWord(x.Key.CreatesKey+"="+x.Line.Value))}
+		return []string{fmt.Sprintf("weir configs --alter --topic %s --add-config %s", x.Key.Creates,
+			escape.ShellWord(x.Key.CreatesKey+"="+x.Line.Value))}
 	case x.Role == "" && x.Winner.Source == StoredForNode:
 		for _, id := range x.Nodes { // removing the value could uncover the cluster's
-			commands = append(commands, fmt.Sprintf("weir cluster set %s --broker %d", escape.ShellWord(x.Winner.Name+"="+x.Line.Value), id))
+			commands = append(commands, fmt.Sprintf("weir cluster set %s --broker %d",
+				escape.ShellWord(x.Winner.Name+"="+x.Line.Value), id))
 		}
 		return commands
 	case x.Role == "" && x.Winner.Source == StoredForCluster && x.Key.Agreement == config.MayDiffer:
-		return []string{"weir cluster unset " + escape.ShellWord(x.Winner.Name)} // other nodes keep their own files' values
+		// other nodes keep their own files' values
+		return []string{"weir cluster unset " + escape.ShellWord(x.Winner.Name)}
 	case x.Role == "" && x.Winner.Source == File, x.Winner.Source == StoredForNode:
 		return nil
 	}

@@ -56,8 +56,9 @@ func TestPagesShowAMirrorAndAConflict(t *testing.T) {
 	record := &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-time.Minute)}
 	check(producer.ProduceSync(t.Context(), record).FirstErr())
 	check(group.Store(t.Context(), c.Client, "billing", group.Offsets{{Topic: "orders"}: 0}))
-	c.Await(linksPath, "are open in orders-0. Consumers that read only committed records wait until they end there, at "+
-		source.Bootstrap())
+	c.Await(linksPath,
+		"are open in orders-0. Consumers that read only committed records wait until they end there, at "+
+			source.Bootstrap())
 	c.Await(web.GroupURL("billing"), "must end on the source of link dr")
 	c.Await(linksPath, `"Lag">0<`)
 

@@ -40,7 +40,8 @@ func TestDecodedRecordsAreShownSearchedAndExported(t *testing.T) {
 	r.Expect(page, `{"name":"张伟","status":"FAILED","amount":101}`, "int64</span>12345", `Jos\xe9`, "00 00 00 00 07 02 61", "schema 7: no schema registry")
 	r.Expect(r.Get("/records/expand?topic=t&partition=0&offset=0"), `>"张伟"<`, "trace", "abc", "Produce again")
 	r.Expect(r.Get(recordURL("t", 0, 4)), "Not decoded", "00000000  00 00 00 00 07")
-	r.Expect(r.Get("/records?topic=t&value-as=hex"), "00 00 30 39", "offset=2&partition=0&topic=t&topic-id=", "&value-as=hex")
+	r.Expect(r.Get("/records?topic=t&value-as=hex"), "00 00 30 39", "offset=2&partition=0&topic=t&topic-id=",
+		"&value-as=hex")
 	r.expectListed("/records?topic=t&start=time&at=1769868001")
 
 	found := func(address string) []string { // without the link to the undecodable record

@@ -190,7 +190,8 @@ func planDelete(r *web.Request) (*web.Change, error) {
 		},
 	}
 	change.ShowPreview(plan.Preview, t.Name)
-	change.Preview = g.Group{ui.Notice(ui.Bad, "The topic and all its records will be deleted for good"), change.Preview}
+	change.Preview = g.Group{ui.Notice(ui.Bad, "The topic and all its records will be deleted for good"),
+		change.Preview}
 	return change, nil
 }
 

@@ -35,7 +35,8 @@ func checkRackSetting(img *image.Image, res image.Resource, key string, value *s
 	}
 	for b := range img.Brokers() {
 		if wanted > 1 && !keepsRule(img, []int32{b.ID}) {
-			return refuse(kerr.InvalidConfig, "Broker %d is Apache Kafka, which ignores %s: replace it with Weir, or unregister it if it is gone.",
+			return refuse(kerr.InvalidConfig, "Broker %d is Apache Kafka, which ignores %s: replace it with Weir, "+
+				"or unregister it if it is gone.",
 				b.ID, key)
 		}
 	}

@@ -61,7 +61,8 @@ func TestUnknownLagTimeIsNotZero(t *testing.T) {
 		"stopped":     {mirror.Mirroring, mirror.Status{Stop: down}, -1},
 		"paused":      {mirror.Paused, mirror.Status{LagMs: 200}, -1},
 	} {
-		topic := survey.Topic{Mirror: &mirror.Topic{State: c.state}, Partitions: []survey.Partition{{Status: &c.status}}}
+		topic := survey.Topic{Mirror: &mirror.Topic{State: c.state},
+			Partitions: []survey.Partition{{Status: &c.status}}}
 		if _, ms := MeasureLag(new(survey.View), topic); ms != c.want {
 			t.Errorf("%s: %d ms, want %d", name, ms, c.want)
 		}

@@ -11,8 +11,8 @@ import (
 	"weir/internal/metadata/mirror"
 )
 
-// configRule says how one topic config follows the source. Keys without a rule are never copied: placement, throttles, tiering
-// and unclean elections are decisions about this cluster. For min.insync.replicas, see MinISR.
+// configRule says how one topic config follows the source. Keys without a rule are never copied: placement, throttles,
+// tiering and unclean elections are decisions about this cluster. For min.insync.replicas, see MinISR.
 type configRule struct {
 	key string
 	// tuning keys are copied only where the source's topic overrides them. All others are set to the source's effective value,

@@ -8,11 +8,12 @@ type Kind uint8
 const (
 	// None leaves the client alone.
 	None Kind = iota
-	// FetchError is NOT_LEADER_OR_FOLLOWER for one partition of one Fetch. An error in a Produce response makes producers write
-	// duplicates or stall, so they get none.
+	// FetchError is NOT_LEADER_OR_FOLLOWER for one partition of one Fetch. An error in a Produce response makes
+	// producers write duplicates or stall, so they get none.
 	FetchError
-	// MovedAddress is a leader hint (KIP-951) in a successful Produce or Fetch response. It names the true leader, and gives the dead
-	// broker this broker's address. The client drops its connection to the old address, and its next refresh corrects the address.
+	// MovedAddress is a leader hint (KIP-951) in a successful Produce or Fetch response. It names the true leader, and
+	// gives the dead broker this broker's address. The client drops its connection to the old address, and its next
+	// refresh corrects the address.
 	MovedAddress
 )
 

@@ -58,7 +58,8 @@ func TestLagAndSeek(t *testing.T) {
 	c.Expect(shorttest.Answer("yes", func() { commit(t, c, "billing", 2) }), seek("billing", Move{To: "end"}), 1, `changed since the preview`)
 	c.Expect(yes, seek("billing", Move{Offset: new(int64(4))}), 0,
 		`t 0 2 4 2 t 1 - 3 -.*outside the log.*skip up to 5 unread`)
-	c.Expect(yes, seek("billing", Move{To: "1d", Topics: []string{"t:1"}}), 0, `CHANGE t 1 3 0 -3 Moved.* UTC.*, 1 d ago`)
+	c.Expect(yes, seek("billing", Move{To: "1d", Topics: []string{"t:1"}}), 0,
+		`CHANGE t 1 3 0 -3 Moved.* UTC.*, 1 d ago`)
 	c.Expect(plain, Options{}.List, 0, `LAG billing classic Empty 0 t 4$`)
 
 	c.Expect(plain, remove("billing"), 1, `--yes`)

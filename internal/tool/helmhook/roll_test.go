@@ -136,8 +136,11 @@ func TestCheckPausesOnlyIfItPasses(t *testing.T) {
 		"use the chart of": func(_ *Change, env map[string]string) {
 			env[container.PodSuperUserVariable] = "true"
 		},
-		"weir-0 would not work":  func(c *Change, _ map[string]string) { c.CheckSettings = errors.New },
-		"weir-0 does not accept": func(_ *Change, env map[string]string) { env["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL" },
+		"weir-0 would not work": func(c *Change, _ map[string]string) { c.CheckSettings = errors.New },
+		"weir-0 does not accept": func(_ *Change,
+			env map[string]string) {
+			env["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL"
+		},
 	} {
 		f, r := newFake("old")
 		env := map[string]string{container.PodPropertiesVariable: "listeners=PLAINTEXT://:9092"}

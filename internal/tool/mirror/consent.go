@@ -49,8 +49,8 @@ func (s *session) warnOfBacklog(records int64) {
 		cli.Count(records, "record"))
 }
 
-// measureBacklog returns how many records some topics are known to lack at a source that has not failed, and how long ago
-// it responded, which is at most recentContact. It leaves out the topics whose failover has begun.
+// measureBacklog returns how many records some topics are known to lack at a source that has not failed, and how long
+// ago it responded, which is at most recentContact. It leaves out the topics whose failover has begun.
 func measureBacklog(v *survey.View, link string, topics []survey.Topic) (records int64, age time.Duration) {
 	age = recentContact
 	noteContact := func(ms int64) {

@@ -278,7 +278,8 @@ func (s *session) cutTable(report cutover.Report) cli.Table {
 				open = short.List(p.Open)
 			}
 			missing := s.markUnknown(short.Number(p.Missing()), p.Missing() < 0)
-			table.Add(t.Name, p.Partition, state, short.Number(p.Cut), short.Number(p.SourceEnd), missing, s.durationCell(p.ContactAgeMs), open)
+			table.Add(t.Name, p.Partition, state, short.Number(p.Cut), short.Number(p.SourceEnd), missing,
+				s.durationCell(p.ContactAgeMs), open)
 		}
 	}
 	return table

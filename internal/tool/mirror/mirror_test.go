@@ -173,7 +173,8 @@ func TestBacklogCountsOnlyAtASourceThatRespondsAgain(t *testing.T) {
 		"lost a moment ago": {contactEvery: time.Hour, status: mirror.Status{SourceEnd: 523}},
 		"interrupted":       {contactEvery: time.Second, status: mirror.Status{SourceEnd: 523}, state: mirror.Stopping},
 		"unreachable": {
-			contactEvery: time.Second, status: mirror.Status{SourceEnd: 523, Retry: mirror.Problem{Cause: mirror.Unreachable}},
+			contactEvery: time.Second,
+			status:       mirror.Status{SourceEnd: 523, Retry: mirror.Problem{Cause: mirror.Unreachable}},
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -205,7 +205,8 @@ func (s *session) readTails(ctx context.Context, plan []cutover.Reversal) (tails
 			if err := cmp.Or(err, ends[id].Err, starts[id].Err, localStarts[id].Err); err != nil && failure == nil && !r.Begun {
 				failure = fmt.Errorf("what %s-%d would drop is unknown: %w", r.Topic, i, err)
 			}
-			tails = append(tails, tail{r.Topic, i, cut.Offset, ends[id].At, has("cleanup.policy", "compact"), localStarts[id].At > max(cut.Offset, starts[id].At), r.Begun})
+			tails = append(tails, tail{r.Topic, i, cut.Offset, ends[id].At, has("cleanup.policy", "compact"),
+				localStarts[id].At > max(cut.Offset, starts[id].At), r.Begun})
 		}
 	}
 	return tails, failure

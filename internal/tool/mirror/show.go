@@ -21,7 +21,8 @@ func (s *session) list(context.Context) error {
 		lag, lagMs := cutover.MeasureLag(s.view, topics...)
 		active := countActive(topics) > 0
 		t.Add(link.Name, link.Bootstrap, s.view.LinkPhase(link), countActive(topics), sum.Partitions, sum.Stopped,
-			s.markUnknown(short.Number(lag), active && lag < 0), s.markUnknown(s.durationCell(lagMs), active && lagMs < 0),
+			s.markUnknown(short.Number(lag), active && lag < 0),
+			s.markUnknown(s.durationCell(lagMs), active && lagMs < 0),
 			len(s.view.Problems(link))+len(partitionProblems(topics)))
 	}
 	if len(t.Rows) == 0 {

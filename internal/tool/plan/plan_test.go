@@ -16,13 +16,16 @@ func TestBrokers(t *testing.T) {
 		shown string
 	}{
 		{"promise E3", Load{Data: 10 * tb, Capacity: 2 * tb, Replicas: 2}, 10, "20 TB / 2 TB = 10 brokers"},
-		{"rate and retention", Load{Rate: 50e6, Retention: 7 * 86400, Capacity: 4 * tb, Replicas: 3}, 23, "50 MB/s × 7 d = 30.2 TB"},
+		{"rate and retention", Load{Rate: 50e6, Retention: 7 * 86400, Capacity: 4 * tb, Replicas: 3}, 23,
+			"50 MB/s × 7 d = 30.2 TB"},
 		{"growth and headroom", Load{Data: 10 * tb, Capacity: 4 * tb, Replicas: 3, Growth: 0.5, Headroom: 0.25}, 15, "4 TB with 25 % kept free = 3 TB"},
 		{"failures", Load{Data: 10 * tb, Capacity: 2 * tb, Replicas: 2, Failures: 1}, 11, "10 + 1"},
 		{"no fewer than replicas", Load{Data: 1e9, Capacity: tb, Replicas: 3}, 3, "on 3 brokers"},
-		{"tiered", Load{Rate: 50e6, Retention: 7 * 86400, Local: 2 * 86400, Capacity: 4 * tb, Replicas: 3}, 7, "30.2 TB × 2 d / 7 d = 8.6 TB"},
+		{"tiered", Load{Rate: 50e6, Retention: 7 * 86400, Local: 2 * 86400, Capacity: 4 * tb, Replicas: 3}, 7,
+			"30.2 TB × 2 d / 7 d = 8.6 TB"},
 		{"uploads", Load{Rate: 1e9, Retention: 60, Local: 6, Capacity: tb, Replicas: 3, Consumers: 2, Network: 1e9}, 5, "out 5 GB/s"},
-		{"network", Load{Rate: 1e9, Retention: 60, Capacity: tb, Replicas: 3, Consumers: 2, Network: 1.25e9}, 4, "in 3 GB/s, out 4 GB/s / 1.2 GB/s = 4 brokers"},
+		{"network", Load{Rate: 1e9, Retention: 60, Capacity: tb, Replicas: 3, Consumers: 2, Network: 1.25e9}, 4,
+			"in 3 GB/s, out 4 GB/s / 1.2 GB/s = 4 brokers"},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			var b strings.Builder

@@ -243,7 +243,8 @@ func TestFormatWarnsOfPastedDirectory(t *testing.T) {
 func TestFormatRefusesTheDefaultDirectory(t *testing.T) {
 	h := newHost(t)
 	file := strings.Replace(staticConfig, "log.dirs=/x/a,/x/b", "controller.quorum.voters=1@127.0.0.1:19093", 1)
-	controller := strings.NewReplacer("broker,controller", "controller", "PLAINTEXT://127.0.0.1:19092,", "").Replace(file)
+	controller := strings.NewReplacer("broker,controller", "controller", "PLAINTEXT://127.0.0.1:19092,",
+		"").Replace(file)
 	for _, c := range []struct {
 		name, file string
 		refused    bool

@@ -328,7 +328,8 @@ func (t *tool) show(topics []*topic, keep func(*topic, kmsg.DescribeTopicPartiti
 		for _, p := range one.partitions {
 			if keep(one, p) {
 				m := one.moves[p.Partition]
-				table.Add(one.name, p.Partition, p.LeaderID, ids(p.Replicas), ids(p.ISR), ids(m.Adding), ids(m.Removing),
+				table.Add(one.name, p.Partition, p.LeaderID, ids(p.Replicas), ids(p.ISR), ids(m.Adding),
+					ids(m.Removing),
 					ids(p.EligibleLeaderReplicas), ids(p.LastKnownELR), one.id.String(), one.overrides())
 			}
 		}

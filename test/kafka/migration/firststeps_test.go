@@ -21,7 +21,8 @@ func wantOutput(t *testing.T, output string, patterns ...string) {
 	}
 }
 
-// TestFirstClusterPage builds the open cluster of the page. Loopback addresses stand for the machines, and background processes for systemd.
+// TestFirstClusterPage builds the open cluster of the page. Loopback addresses stand for the machines, and background
+// processes for systemd.
 func TestFirstClusterPage(t *testing.T) {
 	testnode.NeedsInterop(t) // bash
 	t.Parallel()

@@ -18,7 +18,8 @@ func TestPageIsUpToDate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(have) != string(want) {
-		t.Error("docs/reference/protocol.md is not what the comments in internal/api say: run go generate ./test/lint/compatgen")
+		t.Error("docs/reference/protocol.md is not what the comments in internal/api say: run go generate " +
+			"./test/lint/compatgen")
 	}
 	for _, part := range []string{"| 0 | Produce | 0–13 | broker |", "| 11 | JoinGroup | 0–9 | broker |", "- ListTransactions: look-around"} {
 		if !strings.Contains(string(want), part) {

@@ -37,7 +37,8 @@ func TestFailoverReverseAndPromote(t *testing.T) {
 	main.Kill(t)
 	backup.ok(dr+"--failover", "on orders-0 from offset 2", "nothing was changed")
 	backup.fails(dr+"--failover --execute", "orders: it is paused")
-	backup.ok(dr+"--failover --execute --yes", "orders 0 failed-over 3 ", "on orders-0 from offset 2", "may skip inputs",
+	backup.ok(dr+"--failover --execute --yes", "orders 0 failed-over 3 ", "on orders-0 from offset 2",
+		"may skip inputs",
 		"Missing here: an unknown number")
 	backup.send(backup.client(), "orders", "c")
 	backup.eventually(dr+"--failover --execute", "on orders-0 from offset 2", "the source's end is not known")

@@ -44,14 +44,16 @@ func TestFailoverIsRehearsedTwice(t *testing.T) {
 		backup.send(backup.client(), "orders", "trial")
 
 		backup.fails(dr+"--resume", "where are the clients?")
-		main.fails(dr+"--reverse --execute --yes --quiet-period 10m --source-bootstrap-server "+backup.Addr, "load: it is being written", "--rejoin")
+		main.fails(dr+"--reverse --execute --yes --quiet-period 10m --source-bootstrap-server "+backup.Addr,
+			"load: it is being written", "--rejoin")
 		stopTrial := backup.keepWriting("load")
 		backup.fails(dr+"--rejoin --topics .* --execute --yes --quiet-period 10m", "load: it is being written")
 		stopTrial()
 
 		backup.ok(dr+"--rejoin --topics .*", fmt.Sprintf("orders 0 %d %d 2", cut, cut+2), "nothing was changed")
 		backup.fails(dr+"--rejoin --topics .* --execute", "--rejoin drops", "add --yes")
-		backup.ok(dr+"--rejoin --topics .* --execute --yes --quiet-period 10ms", "orders 0 2 1 "+backup.LogDirs[0], "Rejoined 2 topics")
+		backup.ok(dr+"--rejoin --topics .* --execute --yes --quiet-period 10ms", "orders 0 2 1 "+backup.LogDirs[0],
+			"Rejoined 2 topics")
 		want += fmt.Sprintf(" %d:live", cut-1)
 		backup.wantRecords("orders", want[1:])
 	}

@@ -37,7 +37,8 @@ func TestReversalAbortsAnOpenTransaction(t *testing.T) {
 	backup.eventually(dr+"--failover --execute", "failed-over")
 	txn := main.begin("orders", "order")
 	main.send(txn, "audit", "half")
-	main.ok(dr+"--reverse --execute --yes --quiet-period 10ms --source-bootstrap-server "+backup.Addr, "Reversed 1 topic")
+	main.ok(dr+"--reverse --execute --yes --quiet-period 10ms --source-bootstrap-server "+backup.Addr,
+		"Reversed 1 topic")
 	if err := txn.EndTransaction(t.Context(), kgo.TryCommit); !errors.Is(err, kerr.ProducerFenced) {
 		t.Fatalf("the commit ended with %v", err)
 	}

@@ -13,7 +13,8 @@ func TestImageCommandsRefuseWhatTheyLack(t *testing.T) {
 		"cub sr-ready registry 8081":           "only: cub",
 		"cub kafka-ready -b localhost:1 1 0.1": "not ready in time",
 		"cub zk-ready localhost:1 0.1":         "not ready in time",
-		"echo 'kafka-storage format -t a --add-scram b -c /etc/kafka/kafka.properties' >> /etc/confluent/docker/ensure; " +
+		"echo 'kafka-storage format -t a --add-scram b -c /etc/kafka/kafka.properties' >> " +
+			"/etc/confluent/docker/ensure; " +
 			"/etc/confluent/docker/run": "--add-scram needs a properties file",
 	} {
 		_, err := h.try("sh", "-c", script)

@@ -87,7 +87,8 @@ func listGroupRows() []row {
 		}.reset("earliest", "t", ""),
 		row{name: "back", cluster: one, prepare: fill(1, 90, 80), want: asks, says: []string{"up to 10 records again"}}.
 			reset("earliest", "t", ""),
-		row{name: "no partition", cluster: one, prepare: fill(1, 0, 0), want: refuses, says: []string{"no partition 7"}}.
+		row{name: "no partition", cluster: one, prepare: fill(1, 0, 0), want: refuses,
+			says: []string{"no partition 7"}}.
 			reset("latest", "t", "t:7"),
 		row{name: "no topic", cluster: one, prepare: fill(1, 0, 0), want: refuses, says: []string{"no topic .u"}}.
 			reset("latest", "t", "u"),

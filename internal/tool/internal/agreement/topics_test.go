@@ -120,7 +120,8 @@ func listTopicRows() []row {
 		}.deleteTopic("t"),
 		row{name: "protected", cluster: one, prepare: protectTopic, want: refuses, says: []string{"unprotect"}}.
 			deleteTopic("t"),
-		row{name: "schemas", cluster: registry, want: asks, says: []string{"cannot be decoded"}}.deleteTopic("_schemas"),
+		row{name: "schemas", cluster: registry, want: asks,
+			says: []string{"cannot be decoded"}}.deleteTopic("_schemas"),
 		row{name: "internal", cluster: one, prepare: createOffsetsTopic, want: refuses, says: []string{"state of the"}}.
 			deleteTopic("__consumer_offsets"),
 	}
