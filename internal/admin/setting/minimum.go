@@ -45,10 +45,15 @@ func (plan *Change) judgeMinimum(ctx context.Context, c *client.Client, source c
 	if err != nil {
 		return err
 	}
-	if n.Weir && n.Values[inforce.File][MinISRKey] == "" {
-		plan.Requests[i] = client.Set(MinISRKey, meaning.BuiltInMinISR)
-		plan.Notef("The default is 2, or 1 for topics with fewer than three replicas.")
+	if !n.Weir {
+		return nil // the removal reports Kafka's refusal
 	}
+	if inFile := n.Values[inforce.File][MinISRKey]; inFile != "" {
+		return admin.Refusef("the cluster's %s cannot be removed, because broker %d was started with %s=%s; "+
+			"first remove it from the nodes' files, and restart them", MinISRKey, broker, MinISRKey, inFile)
+	}
+	plan.Requests[i] = client.Set(MinISRKey, meaning.BuiltInMinISR)
+	plan.Notef("The default is 2, or 1 for topics with fewer than three replicas.")
 	return nil
 }
 

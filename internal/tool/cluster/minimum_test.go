@@ -61,5 +61,6 @@ func TestBuiltInMinimumIsShownAndRestored(t *testing.T) {
 
 func TestUnsetDoesNotOverrideTheMinimumOfTheFile(t *testing.T) {
 	nodes := weirtest.Start(t, weirtest.Setting(setting.MinISRKey, "3"))
-	shorttest.Connect(t, nodes.Bootstrap()).Expect(short.Session{}, unsetMinimum, 1, `cannot be removed`)
+	shorttest.Connect(t, nodes.Bootstrap()).Expect(short.Session{}, unsetMinimum, 1,
+		`cannot be removed, because broker 1 was started with min.insync.replicas=3; .* restart them`)
 }
