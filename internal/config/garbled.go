@@ -47,17 +47,18 @@ func checkGarbled(s setting) error {
 	return checkMistypedCleanup(s)
 }
 
-// checkMistypedCleanup refuses a near miss of a key that keeps records, because the default would then delete them.
+// checkMistypedCleanup refuses a near miss of a key that keeps records, or its name for a topic, because the default
+// would then delete them.
 func checkMistypedCleanup(s setting) error {
 	for _, c := range []struct{ written, meant string }{
-		{"log.retention.hours", "log.retention.hours"},
-		{"log.retention.days", "log.retention.hours"},
-		{"log.retention.minutes", "log.retention.minutes"},
-		{"log.retention.ms", "log.retention.ms"},
-		{"log.cleanup.policy", "log.cleanup.policy"},
+		{"retention.hours", "log.retention.hours"},
+		{"retention.days", "log.retention.hours"},
+		{"retention.minutes", "log.retention.minutes"},
+		{"retention.ms", "log.retention.ms"},
+		{"cleanup.policy", "log.cleanup.policy"},
 	} {
-		if resembles(s.key, c.written) {
-			reason := "there is no such key, and the default could delete records; use " + c.meant + ", or remove it"
+		if resembles(s.key, "log."+c.written) || resembles(s.key, c.written) {
+			reason := "a node has no such key, and the default could delete records; use " + c.meant + ", or remove it"
 			return &Error{File: s.file, Line: s.line, Reason: reason}
 		}
 	}

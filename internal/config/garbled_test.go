@@ -36,6 +36,8 @@ func TestMistypedCleanupKeysAreRefused(t *testing.T) {
 		"KAFKA_LOG_RETENTION_MS=-1":    "log.retention.ms",
 		"log.retention-minutes=100000": "log.retention.minutes",
 		"log.cleanup.polcy=compact":    "log.cleanup.policy",
+		"retention.ms=-1":              "log.retention.ms",
+		"cleanup.policy=compact":       "log.cleanup.policy",
 	} {
 		if _, _, err := Load("f", []byte(text), nil); err == nil || !strings.Contains(err.Error(), "use "+meant) {
 			t.Errorf("%q: %v", text, err)
@@ -51,7 +53,7 @@ func TestLinesThatSetNoSafetyPluginLoad(t *testing.T) {
 		"#authorizer.class.name=x.Y", "\ufeff#authorizer.class.name=x.Y\n# caf\xe9", "Authorizer.Class.Name=",
 		"opa.authorizer.url=x", "client.quota.callback.static.fetch=1", "my.keys=authorizer.class.name,node.id",
 		"log.retention.hour=", "log.retention.size=1", "log.cleanup.interval.mins=1", "log.local.retention.ms=1",
-		"log.retention.bytes=1", "retention.ms=1",
+		"log.retention.bytes=1", "retention.bytes=1", "delete.retention.ms=1",
 	} {
 		if _, _, err := Load("f", []byte(text), nil); err != nil {
 			t.Errorf("%q: %v", text, err)

@@ -91,7 +91,7 @@ func TestLoadWarnings(t *testing.T) {
 		{"listener.name.a.plain.sasl.jas.config=x",
 			"f:1: unknown key listener.name.a.plain.sasl.jas.config; did you mean listener.name.a.plain.sasl.jaas.config?"},
 		{"listener.name.A.ssl.client.auth=none", "f:1: listener.name.A.ssl.client.auth has no effect: write the listener's name in lower case"},
-		{"retention.ms=3", "f:1: unknown key retention.ms; did you mean log.retention.ms?"},
+		{"retention.bytes=3", "f:1: unknown key retention.bytes; did you mean log.retention.bytes?"},
 		{"my.own.plugin.key=3", "f:1: unknown key my.own.plugin.key; it has no effect"},
 		{"log.retention.hours=1\nlog.retention.hours=2", "f:2: log.retention.hours is set twice, first in line 1; this one counts"},
 		{"log.retention.hours=1\nlog.retention.hours=1", ""},
