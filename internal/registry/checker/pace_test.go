@@ -58,6 +58,9 @@ func TestEveryFormatPausesInALongRecord(t *testing.T) {
 			"\x00\x0a" + length + strings.Repeat("\x01", values), 90,
 		},
 		{schema.JSON, `{"items":{"minimum":0}}`, "[" + strings.Repeat("1,", values) + "1]", 180}, // read, then judged
+		{schema.JSON, `{"pattern":"^(a|bc)*$"}`, `"` + strings.Repeat("a", values) + `"`, 90},
+		{schema.JSON, `{"not":{"enum":[1]}}`, "[" + strings.Repeat("1,", values) + "1]", 180},
+		{schema.JSON, `{"not":{"uniqueItems":true}}`, "[" + strings.Repeat("1,", values) + "1]", 270}, // and sorted
 	} {
 		parsed, err := anyformat.Parse(c.format, schema.Source{Text: c.text})
 		if err != nil {

@@ -210,7 +210,9 @@ func (d *document) unquote(v int) string {
 
 // appendCanonical appends what canonical returns for the same value.
 func (d *document) appendCanonical(out []byte, v int, steps *budget) []byte {
-	if !steps.spend(1) {
+	d.pacer.Spend(1)
+	steps.spend(1)
+	if *steps < 0 {
 		return out
 	}
 	switch d.kind(v) {

@@ -46,6 +46,14 @@ func (seen evaluated) mark(position int, v verdict) {
 	}
 }
 
+// pay takes steps from the budget, and lets the pacer count them.
+func (e *evaluator) pay(steps int) {
+	e.pacer.Spend(steps)
+	e.spend(steps)
+}
+
+func (e *evaluator) isSpent() bool { return *e.budget < 0 }
+
 func (e *evaluator) refuse(keyword string, n *node, v int) verdict {
 	e.fault = fault{keyword: keyword, node: n, value: v}
 	return invalid
@@ -65,12 +73,12 @@ func (e *evaluator) require(result verdict, keyword string, n *node, v int) verd
 }
 
 func (e *evaluator) check(n *node, v int, seen evaluated) verdict {
-	e.pacer.Spend(1)
+	e.pay(1)
 	if e.nesting > maxNesting {
 		*e.budget = -1
 	}
 	switch {
-	case !e.spend(1):
+	case e.isSpent():
 		return invalid
 	case n == nil || n.derived:
 		return valid
@@ -99,7 +107,7 @@ func (n *node) restOf(k kinds) *node {
 
 func (e *evaluator) checkWithRest(n, rest *node, v int, outer evaluated) verdict {
 	seen := make(evaluated, e.length(v))
-	e.spend(2 + len(seen))
+	e.pay(2 + len(seen))
 	result := e.checkKeywords(n, v, seen)
 	for i, member := range e.members(v) {
 		if result != invalid && seen[i] != valid {
@@ -153,7 +161,7 @@ func (e *evaluator) checkKeywords(n *node, v int, seen evaluated) verdict {
 		result = min(result, e.checkCondition(n, v, seen))
 	}
 	if result != invalid && n.isDynamic() {
-		e.spend(len(seen))
+		e.pay(len(seen))
 		for i := range seen {
 			seen.mark(i, unsure)
 		}
@@ -170,9 +178,10 @@ func (e *evaluator) isListed(n *node, v int) bool {
 
 // try checks a subschema that may fail, or may not apply. Its members count as evaluated only if it does neither.
 func (e *evaluator) try(n *node, v int, seen evaluated, applies verdict) verdict {
-	if seen == nil || !e.spend(2+len(seen)/4) {
+	if seen == nil || e.isSpent() {
 		return e.check(n, v, nil)
 	}
+	e.pay(2 + len(seen)/4)
 	own := make(evaluated, len(seen))
 	result := e.check(n, v, own)
 	for i := range own {
@@ -189,7 +198,7 @@ func (e *evaluator) checkChoice(n *node, c choice, v int, seen evaluated) verdic
 		result := e.try(branch, v, seen, valid)
 		counts[result]++
 		switch {
-		case *e.budget < 0:
+		case e.isSpent():
 			return invalid
 		case result == valid && !c.exclusive && seen == nil:
 			return valid
@@ -258,15 +267,16 @@ func (e *evaluator) checkString(n *node, v int) verdict {
 }
 
 func (e *evaluator) readString(v int) string {
-	e.spend(len(e.scalar(v)) / 8)
+	e.pay(len(e.scalar(v)) / 8)
 	return e.unquote(v)
 }
 
 func (e *evaluator) match(p *pattern, text string, n *node, v int) verdict {
-	switch {
-	case p.compiled == nil:
+	if p.compiled == nil {
 		return e.skip("pattern", n, v)
-	case e.spend(patternWeight*p.cost(text)) && p.MatchString(text):
+	}
+	e.pay(patternWeight * p.cost(text))
+	if !e.isSpent() && p.matchPaced(text, e.pacer) {
 		return valid
 	}
 	return invalid
@@ -274,7 +284,7 @@ func (e *evaluator) match(p *pattern, text string, n *node, v int) verdict {
 
 func (e *evaluator) checkArray(n *node, v int, seen evaluated) verdict {
 	length := e.length(v)
-	e.spend(length / 4)
+	e.pay(length / 4)
 	switch {
 	case length < countOr(n.MinItems, length):
 		return e.refuse("minItems", n, v)
@@ -288,7 +298,8 @@ func (e *evaluator) checkArray(n *node, v int, seen evaluated) verdict {
 		if n.item(i) == nil {
 			break
 		}
-		if result = min(result, e.checkMember(n.item(i), item)); result == invalid {
+		result = min(result, e.checkMember(n.item(i), item))
+		if result == invalid {
 			return invalid
 		}
 		seen.mark(i, valid)
@@ -301,7 +312,8 @@ func (e *evaluator) checkArray(n *node, v int, seen evaluated) verdict {
 
 // areDistinct compares hashes of 128 bits. A collision would have to be crafted, and refuses only its sender's record.
 func (e *evaluator) areDistinct(v, length int) bool {
-	if !e.spend(12 * length) {
+	e.pay(12 * length)
+	if e.isSpent() {
 		return false
 	}
 	hashes := make([]xxh3.Uint128, length)
@@ -310,6 +322,7 @@ func (e *evaluator) areDistinct(v, length int) bool {
 		hashes[i] = xxh3.Hash128(e.scratch)
 	}
 	slices.SortFunc(hashes, func(x, y xxh3.Uint128) int {
+		e.pacer.Spend(1)
 		return cmp.Or(cmp.Compare(x.Hi, y.Hi), cmp.Compare(x.Lo, y.Lo))
 	})
 	return len(slices.Compact(hashes)) == length
@@ -347,7 +360,7 @@ func (e *evaluator) checkObject(n *node, v int, seen evaluated) verdict {
 			}
 		}
 	}
-	e.spend(length)
+	e.pay(length)
 	switch {
 	case required < len(n.Required):
 		return e.refuse("required", n, v)
@@ -364,7 +377,8 @@ func (e *evaluator) checkObject(n *node, v int, seen evaluated) verdict {
 				continue
 			}
 			own, applied := e.checkProperty(n, member)
-			if result = min(result, own); result == invalid {
+			result = min(result, own)
+			if result == invalid {
 				return invalid
 			}
 			seen.mark(i, applied)
@@ -387,8 +401,10 @@ func (e *evaluator) checkProperty(n *node, member int) (result, applied verdict)
 		e.tokens[member-1].declared = true
 		result, applied = min(result, e.checkMember(declared, member)), valid
 	}
-	for i := 0; i < len(n.patterns) && result != invalid && e.spend(1); i++ {
-		if matches := e.match(n.patterns[i].pattern, name, n, member); matches != invalid {
+	for i := 0; i < len(n.patterns) && result != invalid && !e.isSpent(); i++ {
+		e.pay(1)
+		matches := e.match(n.patterns[i].pattern, name, n, member)
+		if matches != invalid {
 			result = min(result, max(matches.negate(), e.checkMember(n.patterns[i].value, member)))
 			applied = max(applied, matches)
 		}
@@ -413,9 +429,11 @@ func (e *evaluator) checkDependency(n *node, d dependency, v int, seen evaluated
 }
 
 func (e *evaluator) hasProperty(v int, name string) bool {
-	e.spend(1)
+	e.pay(1)
 	for _, member := range e.members(v) {
-		if !e.spend(1) || e.readString(member-1) == name {
+		e.pay(1)
+		found := e.readString(member - 1)
+		if found == name || e.isSpent() {
 			return true
 		}
 	}

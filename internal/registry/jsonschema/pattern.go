@@ -25,6 +25,29 @@ func (p *pattern) String() string { return p.text }
 // MatchString reports whether s is known to match.
 func (p *pattern) MatchString(s string) bool { return p.compiled != nil && p.compiled.MatchString(s) }
 
+// longMatch is the cost from which a match pauses. Below it, the library has faster methods for a whole string.
+const longMatch = 4096
+
+// matchPaced is MatchString for a pattern that Go can run.
+func (p *pattern) matchPaced(s string, pacer *schema.Pacer) bool {
+	if p.cost(s) < longMatch {
+		return p.compiled.MatchString(s)
+	}
+	return p.compiled.MatchReader(pacedText{strings.NewReader(s), pacer, 1 + p.size/64})
+}
+
+// pacedText counts steps for each character that a pattern reads.
+type pacedText struct {
+	text  *strings.Reader
+	pacer *schema.Pacer
+	steps int
+}
+
+func (t pacedText) ReadRune() (r rune, size int, err error) {
+	t.pacer.Spend(t.steps)
+	return t.text.ReadRune()
+}
+
 // cost returns the most steps that matching s can take.
 func (p *pattern) cost(s string) int { return 1 + p.size*len(s)/64 }
 
