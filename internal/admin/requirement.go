@@ -11,31 +11,48 @@ import (
 	"weir/internal/config"
 	"weir/internal/measure/traffic"
 	"weir/internal/registry"
+	"weir/internal/registry/checker"
+	"weir/internal/registry/require"
 )
 
 // recordPart is the keys or the values of a topic's records.
 type recordPart struct {
 	name                   string
 	switchKey, strategyKey string
-	strategy               func(config.Requirement) config.Strategy
+	isKey                  bool
 }
 
 var recordParts = []recordPart{
-	{"key", config.KeyRequireKeySchema, config.KeyKeyStrategy, func(r config.Requirement) config.Strategy {
-		return r.Key
-	}},
-	{"value", config.KeyRequireValueSchema, config.KeyValueStrategy, func(r config.Requirement) config.Strategy {
-		return r.Value
-	}},
+	{"key", config.KeyRequireKeySchema, config.KeyKeyStrategy, true},
+	{"value", config.KeyRequireValueSchema, config.KeyValueStrategy, false},
 }
 
-// findSubject returns the subject that a requirement enforces for this part. TYPE stands for any record type.
-func (p recordPart) findSubject(topic string, r config.Requirement) (_ registry.Subject, isEnforced bool) {
-	names := map[config.Strategy]string{
-		config.TopicName: topic + "-" + p.name, config.TopicRecordName: topic + "-TYPE", config.RecordName: "TYPE",
+// demand is what a topic requires of one part of its records.
+type demand struct {
+	strategy   require.Strategy
+	subject    registry.Subject // see require.Rule.NameSubject
+	isEnforced bool
+}
+
+func (p recordPart) findDemand(topic string, r config.Requirement) demand {
+	strategy, subject := checker.NewRule(topic, r).NameSubject(p.isKey)
+	return demand{strategy, subject, strategy != require.Unchecked && !r.Trial}
+}
+
+func (d demand) describeSubject() string {
+	if d.strategy == require.TopicName {
+		return d.subject.String()
 	}
-	name, isChecked := names[p.strategy(r)]
-	return registry.Subject{Context: registry.ParseContext(r.Context), Name: name}, isChecked && !r.Trial
+	return d.subject.String() + "TYPE"
+}
+
+// covers judges by the name alone, since a subject may have no schema yet. The name of a type has no hyphen.
+func (d demand) covers(subject registry.Subject) bool {
+	if d.strategy == require.TopicName {
+		return d.subject == subject
+	}
+	typeName, hasPrefix := strings.CutPrefix(subject.Name, d.subject.Name)
+	return hasPrefix && d.subject.Context == subject.Context && !strings.Contains(typeName, "-")
 }
 
 // SchemaEdit is a change of a topic's settings, as far as it concerns the schemas that the topic requires.
@@ -63,13 +80,13 @@ func (j Judge) JudgeRequirement(e SchemaEdit) []Risk {
 func (j Judge) judgeStricter(e SchemaEdit, before, after config.Requirement) []Risk {
 	var texts []string
 	for _, part := range recordParts {
-		old, wasEnforced := part.findSubject(e.Topic, before)
-		subject, isEnforced := part.findSubject(e.Topic, after)
-		if !isEnforced || wasEnforced && old == subject && (before.Full || !after.Full) {
+		old, next := part.findDemand(e.Topic, before), part.findDemand(e.Topic, after)
+		if !next.isEnforced || old == next && (before.Full || !after.Full) {
 			continue
 		}
+		subject := next.describeSubject()
 		switch {
-		case part.strategy(after) == config.TopicName && j.LacksSubject != nil && j.LacksSubject(subject):
+		case next.strategy == require.TopicName && j.LacksSubject != nil && j.LacksSubject(next.subject):
 			const format = "Subject %s has no schema, so topic %s will refuse every record with a %s."
 			texts = append(texts, fmt.Sprintf(format, subject, e.Topic, part.name), "Register one first.")
 		case e.IsNew: // it has no producers yet
@@ -113,8 +130,7 @@ func describeTrial(o traffic.Offences, isComplete bool) string {
 
 func judgeLooser(topic string, before, after config.Requirement) (risks []Risk) {
 	for _, part := range recordParts {
-		_, wasEnforced := part.findSubject(topic, before)
-		_, isEnforced := part.findSubject(topic, after)
+		wasEnforced, isEnforced := part.findDemand(topic, before).isEnforced, part.findDemand(topic, after).isEnforced
 		if !wasEnforced || isEnforced && (after.Full || !before.Full) {
 			continue
 		}
@@ -137,7 +153,7 @@ func judgeIdle(e SchemaEdit, after config.Requirement) []Risk {
 	namesSwitch := false
 	for _, part := range recordParts {
 		_, isNamed := e.Edits[part.switchKey]
-		if isSet(part.strategyKey) && part.strategy(after) == "" && !isNamed {
+		if isSet(part.strategyKey) && part.findDemand(e.Topic, after).strategy == require.Unchecked && !isNamed {
 			return warn(part.strategyKey, part.switchKey)
 		}
 		namesSwitch = namesSwitch || isNamed
@@ -152,8 +168,8 @@ func judgeIdle(e SchemaEdit, after config.Requirement) []Risk {
 // ListNamedSubjects returns the subjects that a topic enforces by its own name.
 func ListNamedSubjects(topic string, r config.Requirement) (subjects []registry.Subject) {
 	for _, part := range recordParts {
-		if own, isEnforced := part.findSubject(topic, r); isEnforced && part.strategy(r) == config.TopicName {
-			subjects = append(subjects, own)
+		if d := part.findDemand(topic, r); d.isEnforced && d.strategy == require.TopicName {
+			subjects = append(subjects, d.subject)
 		}
 	}
 	return subjects
@@ -162,11 +178,7 @@ func ListNamedSubjects(topic string, r config.Requirement) (subjects []registry.
 // EnforcesSubject reports whether a topic's requirement names a subject. It does not follow aliases.
 func EnforcesSubject(topic string, r config.Requirement, subject registry.Subject) bool {
 	return slices.ContainsFunc(recordParts, func(part recordPart) bool {
-		own, isEnforced := part.findSubject(topic, r)
-		if !isEnforced || part.strategy(r) == config.TopicName {
-			return isEnforced && own == subject
-		}
-		typeName, hasPrefix := strings.CutPrefix(subject.Name, strings.TrimSuffix(own.Name, "TYPE"))
-		return hasPrefix && own.Context == subject.Context && !strings.Contains(typeName, "-")
+		d := part.findDemand(topic, r)
+		return d.isEnforced && d.covers(subject)
 	})
 }
