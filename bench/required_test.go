@@ -110,7 +110,7 @@ func (r requiring) measureCPU(topic string, b batch.Batch, count int) float64 {
 
 func TestRegistryIDCheckCost(t *testing.T) {
 	const valueBytes, batchBytes, batches, rounds = 200, 64 << 10, 4000, 5
-	r, dice, text := startRequiring(t), rand.New(rand.NewPCG(1, 2)), sr.Schema{Schema: `"string"`}
+	r, random, text := startRequiring(t), rand.New(rand.NewPCG(1, 2)), sr.Schema{Schema: `"string"`}
 	for codec, limit := range map[batch.Codec]float64{batch.None: 0.10, batch.Lz4: 0.25, batch.Zstd: 0.25} {
 		var costs []float64
 		for round := range rounds {
@@ -118,7 +118,7 @@ func TestRegistryIDCheckCost(t *testing.T) {
 			r.create(off, "", text)
 			prefix := r.create(on, "id", text)
 			b := buildValues(codec, batchBytes/valueBytes, func() []byte {
-				return slices.Concat(prefix, logLine(nil, valueBytes, dice))
+				return slices.Concat(prefix, logLine(nil, valueBytes, random))
 			})
 			topics, seconds := []string{off, on}, map[string]float64{}
 			if round%2 == 1 {

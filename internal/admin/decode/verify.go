@@ -49,7 +49,8 @@ func (d *Decoder) verify(data []byte, shown Shown, decode func(*Decoder) Value) 
 		if isSameJSON(shown.JSON, AppendString(nil, string(data))) {
 			return nil
 		}
-		if v = decode(d.WithFormats(JSON, JSON)); v.Err != nil {
+		v = decode(d.WithFormats(JSON, JSON))
+		if v.Err != nil {
 			return ErrEdited
 		}
 	case Binary, Int16, Int32, Int64, Float32, Float64:

@@ -189,6 +189,9 @@ func (p *Placer) readSample(ctx context.Context) (*sample, error) {
 func (s *sample) read(ctx context.Context, rd *reader.Reader, spans []*reader.Span) error {
 	deleted, keyBytes := map[string][]int32{}, 0
 	visit := func(_ *reader.Span, r *reader.Record) bool {
+		if keyBytes >= maxSampledKeyBytes {
+			return false
+		}
 		if r.Kind.IsControl() || len(r.Key) == 0 { // librdkafka puts an empty key anywhere
 			return true
 		}
@@ -206,9 +209,8 @@ func (s *sample) read(ctx context.Context, rd *reader.Reader, spans []*reader.Sp
 		s.isForeign = s.isForeign || !isBatch || b.ProducerID() < 0
 		return true
 	}
-	bounded := func(span *reader.Span, r *reader.Record) bool { return keyBytes < maxSampledKeyBytes && visit(span, r) }
 	for range maxSampleRounds {
-		if err := rd.Read(ctx, spans, bounded); err != nil {
+		if err := rd.Read(ctx, spans, visit); err != nil {
 			return err
 		}
 	}

@@ -149,7 +149,7 @@ func TestTrialWaitsForNoRegistry(t *testing.T) {
 			f.store(1)
 		}
 		if len(f.offences) != 1 || time.Since(began) > 0 {
-			t.Errorf("%d batches were given up after %v", len(f.offences), time.Since(began))
+			t.Errorf("%d batches were abandoned after %v", len(f.offences), time.Since(began))
 		}
 		for range maxSuspects + 2 {
 			if o := <-f.offences; o.Records != 0 || o.Unchecked != 1 {

@@ -126,10 +126,11 @@ func (in *Inspection) Inspect(index int32, key, value []byte, headers *batch.Sch
 	if headers != nil {
 		keyHeader, valueHeader = headers.Key, headers.Value
 	}
-	if in.key.isChecked && key != nil && !in.check(&in.key, index, key, keyHeader) {
-		return
+	hasPassed := true
+	if in.key.isChecked && key != nil {
+		hasPassed = in.check(&in.key, index, key, keyHeader)
 	}
-	if in.value.isChecked && value != nil {
+	if hasPassed && in.value.isChecked && value != nil {
 		in.check(&in.value, index, value, valueHeader)
 	}
 }

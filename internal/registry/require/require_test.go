@@ -367,11 +367,11 @@ func FuzzInspect(f *testing.F) {
 
 // BenchmarkValidate times the whole validation of 500 records of about 120 bytes, at each level.
 func BenchmarkValidate(b *testing.B) {
-	s, load, dice := newState(b), newLoader(), rand.New(rand.NewPCG(1, 2))
+	s, load, random := newState(b), newLoader(), rand.New(rand.NewPCG(1, 2))
 	var records []record
 	for range 500 {
-		text := fmt.Sprintf("%040x %s", dice.Uint64(), strings.Repeat("tea ", 10+dice.IntN(10)))
-		records = append(records, record{key: fmt.Append(nil, dice.Uint32()), value: framed(orderID, avroString(text))})
+		text := fmt.Sprintf("%040x %s", random.Uint64(), strings.Repeat("tea ", 10+random.IntN(10)))
+		records = append(records, record{key: fmt.Append(nil, random.Uint32()), value: framed(orderID, avroString(text))})
 	}
 	for _, codec := range []batch.Codec{batch.None, batch.Lz4, batch.Zstd} {
 		for level, rule := range []Rule{{}, values, fullValues} {

@@ -40,7 +40,7 @@ type tally struct {
 	last                   *kgo.Record
 }
 
-// observe stops the input as soon as a broker refuses a batch. The library tells of its records only later, and
+// observe stops the input as soon as a broker refuses a batch. The library reports its records only later, and
 // would meanwhile write newer ones behind the gap.
 func (t *tally) observe(address string, resp kmsg.Response) {
 	t.refusals.Observe(address, resp)
@@ -88,7 +88,8 @@ func (t *tally) fail(line int64, r *kgo.Record, err error) {
 // watch explains a stall, because the client library retries in silence.
 func (t *tally) watch(ctx context.Context, topic string) {
 	for waiting := int64(-1); ; {
-		if !clock.WaitAtMost(ctx, clock.System{}, nil, hintDelay) {
+		clock.Sleep(ctx, clock.System{}, hintDelay)
+		if ctx.Err() != nil {
 			return
 		}
 		t.mu.Lock()
@@ -99,7 +100,8 @@ func (t *tally) watch(ctx context.Context, topic string) {
 				"weir topic describe %s shows whether enough replicas are in sync", topic)
 			return
 		}
-		if waiting = -1; sent > settled {
+		waiting = -1
+		if sent > settled {
 			waiting = settled
 		}
 	}
