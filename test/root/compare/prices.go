@@ -104,25 +104,12 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name:    "Sarama and a new topic without a controller",
-		harm:    "Such writes fail as early as on Kafka, and Sarama retries only every 10 s.",
-		bound:   "as on Kafka: until 11 s after the outage",
-		benefit: "The client's other requests are not held up.",
-		against: []yardstick{lastRelease},
-		accepts: func(d day, c cell, r result) bool {
-			writer := client{gauge.Sarama, newTopic}
-			isAffected := c == cell{writer, longest} || c == cell{writer, failures}
-			hasResumed := r.values[cell{writer, longest}] <= d[0].length.Seconds()+11
-			return d.growsWithoutController() && isAffected && hasResumed
-		},
-	},
-	{
 		name: "Sarama's consumer after a quick restart",
 		harm: "A broker can restart before Sarama notices that it was gone. When the broker leads again, " +
 			"the consumer fails once on its old connection, and waits 2 s more.",
 		bound:   "a pause of 5 s",
 		benefit: "Restarts are quick, and Sarama's admin client finds a group's new coordinator.",
-		against: []yardstick{apacheKafka, lastRelease},
+		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
 			isPause := c == cell{client{gauge.Sarama, consumer}, longest}
 			return d.returnsLeadersAfterRestart() && isPause && r.values[c] <= 5
@@ -147,7 +134,7 @@ var acceptedPrices = []price{
 		bound: "a pause of 7 s, 6 s of `acks=0` records, 6 repeats for each client at about 10 records a second, " +
 			"3 failed commits of kafka-go, one failed transaction of KafkaJS, and lookups as after an early failover",
 		benefit: "Writes stop waiting for a slow broker within 10 s.",
-		against: []yardstick{apacheKafka, lastRelease},
+		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
 			isPause := c.measure == longest && c.client.findsLeadersSlowly() && r.values[c] <= 7
 			isLoss := c.measure == missing && c.client.Role == acksZero

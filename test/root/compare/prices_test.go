@@ -110,23 +110,3 @@ func TestPriceAgainstKafkaExcusesNoRegression(t *testing.T) {
 		}
 	}
 }
-
-func TestSaramasNewTopicIsStillComparedWithKafka(t *testing.T) {
-	outage := day{{action: noQuorum, length: usualOutage}, {action: grow}}
-	wait := cell{client{gauge.Sarama, newTopic}, longest}
-	for _, test := range []struct {
-		reference yardstick
-		pause     float64
-		want      verdict
-	}{
-		{lastRelease, 24, accepted},
-		{lastRelease, 27, worse},
-		{apacheKafka, 24, worse},
-	} {
-		j := judge{prices: acceptedPrices, runs: 1}.against(column{yardstick: test.reference})
-		got := j.compareCell(outage, wait, makeRuns(wait, test.pause), makeRuns(wait, 16)).verdict
-		if got != test.want {
-			t.Errorf("%+v: got %q", test, got)
-		}
-	}
-}
