@@ -40,7 +40,7 @@ type backupFigures struct {
 // readBackupSection returns a section of the summary, or nothing if no run has been recorded.
 func readBackupSection() (string, error) {
 	var f struct {
-		Commit  string
+		testnode.Source
 		Machine testnode.Machine
 		Figures struct{ Backup backupFigures }
 	}
@@ -52,8 +52,8 @@ func readBackupSection() (string, error) {
 		return "", err
 	}
 	const text = "\n## Backups\n\n" +
-		"´make bench-backup´ measured one node and a directory on the same disk, at commit %s on %d cores (%s).\n%s"
-	return fmt.Sprintf(text, f.Commit, f.Machine.CPUs, f.Machine.CPU, f.Figures.Backup.render()), nil
+		"´make bench-backup´ measured one node and a directory on the same disk, with %s on %d cores (%s).\n%s"
+	return fmt.Sprintf(text, f.Describe(), f.Machine.CPUs, f.Machine.CPU, f.Figures.Backup.render()), nil
 }
 
 func (f backupFigures) render() string {

@@ -21,7 +21,7 @@ const (
 Without the proxy, franz-go's pause [depends on chance](client-libraries.md#known-client-faults) on both systems,
 because it requests metadata from a random broker.
 
-´make bench-clients´ measured these at commit %s, on %d cores (%s) with HAProxy %s.
+´make bench-clients´ measured these with %s on %d cores (%s) with HAProxy %s.
 Each of three nodes drops all packets once, for %.0f s, while all clients run. One of the three coordinates the groups.
 Each of three partitions gets a record every 0.3 s, which a pause includes. Producers send asynchronously. Each consumer is alone in a classic group,
 commits automatically (kafka-go after each record), and reads from a writer without timeouts.
@@ -36,7 +36,7 @@ by %+.0f %% and the rate at full speed by %+.0f %% (medians of %d rounds).
 
 // failoverFile is bench/results/client-pauses.json.
 type failoverFile struct {
-	Commit  string           `json:"commit"`
+	testnode.Source
 	Machine testnode.Machine `json:"machine"`
 	Figures struct {
 		Failover clientlib.Failover `json:"failover"`
@@ -65,7 +65,7 @@ func (f failoverFile) render() string {
 			cell(testnode.Ours, false), cell(testnode.Ours, true), cell(testnode.Apache, false), cell(testnode.Apache, true))
 	}
 	direct, proxied := medianCost(r.Direct), medianCost(r.Proxied)
-	fmt.Fprintf(&b, clientPausesMethod, f.Commit, f.Machine.CPUs, f.Machine.CPU, r.HAProxy, r.OutageSeconds,
+	fmt.Fprintf(&b, clientPausesMethod, f.Describe(), f.Machine.CPUs, f.Machine.CPU, r.HAProxy, r.OutageSeconds,
 		100*(proxied.LatencyMs/direct.LatencyMs-1), 100*(proxied.MBPerSecond/direct.MBPerSecond-1), len(r.Proxied))
 	return b.String()
 }

@@ -58,6 +58,10 @@ func (all results) list(field func(*result) string) string {
 	return strings.Join(values, " and ")
 }
 
+func (all results) weirTitle() string {
+	return strings.TrimSpace(weirSide.title() + " " + all.list(func(r *result) string { return r.Release }))
+}
+
 func (all results) kafkaTitle() string {
 	return strings.TrimSpace(kafkaSide.title() + " " + all.list(func(r *result) string { return r.Kafka }))
 }
@@ -66,8 +70,9 @@ func (f resultFile) conditions() string {
 	if len(f.Results) == 0 {
 		return "No run has been recorded. ´make bench´ fills in this page."
 	}
-	return fmt.Sprintf(conditionsText, f.Results.list(func(r *result) string { return r.Commit }), f.Results.kafkaTitle(),
-		f.Results.list(func(r *result) string { return r.Date }), f.Machine.CPUs, f.Machine.CPU, f.Machine.MemoryGB, f.Machine.Kernel)
+	return fmt.Sprintf(conditionsText, f.Results.list(func(r *result) string { return r.Describe() }),
+		f.Results.kafkaTitle(), f.Results.list(func(r *result) string { return r.Date }),
+		f.Machine.CPUs, f.Machine.CPU, f.Machine.MemoryGB, f.Machine.Kernel)
 }
 
 // markdown returns a table whose columns after the first textColumns are set flush right, or nothing if there is only a header.
@@ -163,7 +168,7 @@ func renderTables(all results) string {
 			for _, r := range res.Rows {
 				rounds = max(rounds, len(r.Samples[weirSide]))
 			}
-			fmt.Fprintf(&b, "%d rounds at commit %s (´ONLY=%s´).\n%s", rounds, res.Commit, w.name, res.compilerNote())
+			fmt.Fprintf(&b, "%d rounds with %s (´ONLY=%s´).\n%s", rounds, res.Describe(), w.name, res.compilerNote())
 			if res.OthersPercent > disturbedPercent {
 				fmt.Fprintf(&b, "The kernel and other processes took %.0f %% of the CPU time.\n", res.OthersPercent)
 			}
@@ -175,7 +180,7 @@ func renderTables(all results) string {
 
 // In these texts ´ stands for a backquote.
 const (
-	conditionsText = `´make bench´ measured Weir at commit %s, and %s, on %s.
+	conditionsText = `´make bench´ measured %s, and %s, on %s.
 The machine had %d cores (%s), %d GB of memory and Linux %s.
 Brokers and clients shared it and talked over loopback, so the ratios say more than the absolute figures.`
 

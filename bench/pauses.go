@@ -64,7 +64,7 @@ timeouts of their own. Afterwards every acknowledged record is read back.
 
 // seriesFile is what clientlib.SeriesResult writes.
 type seriesFile struct {
-	Commit  string           `json:"commit"`
+	testnode.Source
 	Machine testnode.Machine `json:"machine"`
 	Figures struct {
 		Kafka  string             `json:"kafka"`
@@ -133,7 +133,7 @@ func (f seriesFile) render(heading, target string) string {
 		}
 		lines = append(lines, cells)
 	}
-	source := fmt.Sprintf("\n´make %s´ measured this at commit %s, on %d cores.\n", target, f.Commit, f.Machine.CPUs)
+	source := fmt.Sprintf("\n´make %s´ measured this with %s on %d cores.\n", target, f.Describe(), f.Machine.CPUs)
 	return markdown(lines, 1) + source
 }
 

@@ -98,7 +98,7 @@ func (m readme) render(root string, f resultFile, pauses pauseResults) (string, 
 	if err != nil {
 		return "", err
 	}
-	lines := [][]string{{m.measure, weirSide.title(), f.Results.kafkaTitle(), m.synced}}
+	lines := [][]string{{m.measure, f.Results.weirTitle(), f.Results.kafkaTitle(), m.synced}}
 	for _, h := range headlines {
 		res := f.Results.find(h.workload)
 		r := res.row(h.row)

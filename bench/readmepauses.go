@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"weir/test/harness/clientlib"
@@ -45,7 +46,9 @@ var (
 
 // render returns the rows for which one run has measured both systems.
 func (w pauseWords) render(p pauseResults) string {
-	lines := [][]string{{"[" + w.heading + "](" + pausesFile + ")", weirSide.title(), kafkaSide.title()}}
+	releases := slices.Compact([]string{p.clients.Release, p.kills.Release})
+	title := strings.TrimSpace(weirSide.title() + " " + strings.Join(releases, ", "))
+	lines := [][]string{{"[" + w.heading + "](" + pausesFile + ")", title, kafkaSide.title()}}
 	for _, c := range []struct {
 		library, role, word string
 		isProxied           bool

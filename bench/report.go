@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/test/harness/testnode"
 )
 
 // figure names a row of a table.
@@ -26,8 +28,8 @@ type row struct {
 
 // result is what one workload measured.
 type result struct {
+	testnode.Source
 	Name          string  `json:"name"`
-	Commit        string  `json:"commit"`
 	Kafka         string  `json:"kafka,omitempty"` // the release of Apache Kafka, if the run included it
 	Date          string  `json:"date"`
 	Seconds       float64 `json:"seconds"`

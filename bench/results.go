@@ -50,7 +50,7 @@ func readPublished() (f resultFile, err error) {
 type store struct {
 	root   string
 	target string // root for a run that is published, otherwise a folder in test/out
-	commit string
+	source testnode.Source
 	kafka  string // empty if Apache Kafka does not run
 	file   resultFile
 }
@@ -61,7 +61,8 @@ func openStore(t testing.TB, o options, selected []group) *store {
 	root, rootErr := testnode.Root()
 	machine, machineErr := testnode.ReadMachine()
 	published, err := readPublished()
-	if err := errors.Join(rootErr, machineErr, err); err != nil {
+	source, sourceErr := testnode.ReadSource(root)
+	if err := errors.Join(rootErr, machineErr, sourceErr, err); err != nil {
 		t.Fatal(err)
 	}
 	git := func(args ...string) string {
@@ -71,7 +72,7 @@ func openStore(t testing.TB, o options, selected []group) *store {
 		}
 		return strings.TrimSpace(string(out))
 	}
-	s := &store{root: root, target: root, commit: git("rev-parse", "--short=8", "HEAD"), file: resultFile{Machine: machine}}
+	s := &store{root: root, target: root, source: source, file: resultFile{Machine: machine}}
 	if hasRival(selected, kafkaSide) {
 		s.kafka = clientlib.ReadKafkaRelease(t)
 	}
@@ -96,7 +97,7 @@ func openStore(t testing.TB, o options, selected []group) *store {
 }
 
 func (s *store) save(r *result) error {
-	r.Commit, r.Kafka, r.Date = s.commit, s.kafka, time.Now().UTC().Format(time.DateOnly)
+	r.Source, r.Kafka, r.Date = s.source, s.kafka, time.Now().UTC().Format(time.DateOnly)
 	s.file.Results = s.file.Results.with(r)
 	text, err := json.MarshalIndent(s.file, "", "  ")
 	if err != nil {

@@ -12,7 +12,7 @@ const slowMachineResult = "slow-machine-pauses"
 
 // slowMachineFile is what TestSlowMachine writes.
 type slowMachineFile struct {
-	Commit  string           `json:"commit"`
+	testnode.Source
 	Machine testnode.Machine `json:"machine"`
 	Figures struct {
 		Kafka string    `json:"kafka"`
@@ -77,8 +77,8 @@ func (f slowMachineFile) render() string {
 	if len(hidden) > 1 {
 		text += hiddenText + markdown(hidden, 1)
 	}
-	const source = "\n´make bench-faults´ measured this at commit %s, on %d cores.\n"
-	return text + fmt.Sprintf(source, f.Commit, f.Machine.CPUs)
+	const source = "\n´make bench-faults´ measured this with %s on %d cores.\n"
+	return text + fmt.Sprintf(source, f.Describe(), f.Machine.CPUs)
 }
 
 func (r sickRow) formatNamed() string {

@@ -371,7 +371,8 @@ func BenchmarkValidate(b *testing.B) {
 	var records []record
 	for range 500 {
 		text := fmt.Sprintf("%040x %s", random.Uint64(), strings.Repeat("tea ", 10+random.IntN(10)))
-		records = append(records, record{key: fmt.Append(nil, random.Uint32()), value: framed(orderID, avroString(text))})
+		key := fmt.Append(nil, random.Uint32())
+		records = append(records, record{key: key, value: framed(orderID, avroString(text))})
 	}
 	for _, codec := range []batch.Codec{batch.None, batch.Lz4, batch.Zstd} {
 		for level, rule := range []Rule{{}, values, fullValues} {

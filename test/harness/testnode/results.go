@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -23,9 +24,18 @@ type Machine struct {
 	Go       string `json:"go"`
 }
 
+// Source says which Weir was measured.
+type Source struct {
+	Release string `json:"release"`
+	Commit  string `json:"commit"`
+}
+
+// Describe returns a text such as "Weir 0.9.0 (commit 0123456789ab)".
+func (s Source) Describe() string { return fmt.Sprintf("Weir %s (commit %s)", s.Release, s.Commit) }
+
 // Result is what a long run leaves in test/out.
 type Result struct {
-	Commit  string         `json:"commit"`
+	Source
 	Date    string         `json:"date"`
 	Machine Machine        `json:"machine"`
 	Seconds float64        `json:"seconds"`
@@ -47,7 +57,8 @@ func SaveResult(name string, took time.Duration, figures map[string]any) error {
 		return err
 	}
 	r := Result{Date: time.Now().UTC().Format(time.RFC3339), Seconds: took.Round(100 * time.Millisecond).Seconds(), Figures: figures}
-	if r.Commit, err = commit(root); err != nil {
+	r.Source, err = ReadSource(root)
+	if err != nil {
 		return err
 	}
 	if r.Machine, err = ReadMachine(); err != nil {
@@ -77,22 +88,28 @@ func ReadResult(name string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-// commit names the sources. The figures that an earlier timed part has written do not count as a change.
-func commit(root string) (string, error) {
+// ReadSource names the sources. The figures that an earlier timed part has written do not count as a change.
+func ReadSource(root string) (Source, error) {
+	version, err := exec.Command("sh", filepath.Join(root, "packaging", "version")).Output()
+	if err != nil {
+		return Source{}, fmt.Errorf("packaging/version: %w", err)
+	}
 	head, err := exec.Command("git", "-C", root, "rev-parse", "--short=12", "HEAD").Output()
 	if err != nil {
-		return "", fmt.Errorf("git rev-parse: %w", err)
+		return Source{}, fmt.Errorf("git rev-parse: %w", err)
 	}
 	changes, err := exec.Command("git", "-C", root, "status", "--porcelain", "-uno", ":(attr:!measured)").Output()
 	if err != nil {
-		return "", fmt.Errorf("git status: %w", err)
+		return Source{}, fmt.Errorf("git status: %w", err)
 	}
-	name := strings.TrimSpace(string(head))
+	s := Source{Release: releasePattern.FindString(string(version)), Commit: strings.TrimSpace(string(head))}
 	if len(changes) > 0 {
-		name += "-dirty"
+		s.Commit += "-dirty"
 	}
-	return name, nil
+	return s, nil
 }
+
+var releasePattern = regexp.MustCompile(`^\d+\.\d+\.\d+`)
 
 // ReadMachine describes this machine.
 func ReadMachine() (Machine, error) {
