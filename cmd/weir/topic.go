@@ -49,7 +49,7 @@ func topicCommand() *cobra.Command {
 		askingCommand(protectionCommand("protect",
 			"Protect topics from deletion, trimming and shorter retention", topic.Protect)),
 		askingCommand(protectionCommand("unprotect",
-			"Lift the protection of topics, or with --yes exempt them from a prefix", topic.Unprotect)),
+			"Lift the protection of topics, or with --yes exempt prefixed or internal ones", topic.Unprotect)),
 		adminCommand(&cobra.Command{
 			Use: "protections", Short: "List the protected names and prefixes", Args: arguments(0, 0),
 		}, func(ctx context.Context, s *session, _ []string) error { return topic.ListProtections(ctx, s) }),

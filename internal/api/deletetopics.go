@@ -1,8 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,17 +31,17 @@ func (n *Node) newDeleteTopics(c Controller) Handler {
 
 // Handle implements Handler.
 func (h *DeleteTopics) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
-	if !policy.MayProtect(h.Images.Image()) {
+	req := as[*kmsg.DeleteTopicsRequest](r)
+	if !mayBeProtected(h.Images.Image(), req) {
 		return h.Forward.Handle(ctx, c, r)
 	}
-	req := as[*kmsg.DeleteTopicsRequest](r)
 	img := h.committedImage(ctx, req)
 	explainSchemas := sync.OnceValue(func() string { return h.explainSchemas(ctx, req, img()) })
 	checkName := func(name *string) error {
-		if policy.ExplainGiven(h.Images.Image(), *name, false) == "" {
+		if explainProtection(h.Images.Image(), *name) == "" {
 			return nil
 		}
-		reason := policy.ExplainGiven(img(), *name, false) // the protection may just have been lifted
+		reason := explainProtection(img(), *name) // the protection may just have been lifted
 		if _, exists := img().Topic(*name); !exists || reason == "" {
 			return nil
 		}
@@ -66,6 +68,21 @@ func (h *DeleteTopics) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 		}
 		return nil
 	})
+}
+
+// mayBeProtected reports whether any topic of a request may be.
+func mayBeProtected(img *image.Image, req *kmsg.DeleteTopicsRequest) bool {
+	holdsState := func(row kmsg.DeleteTopicsRequestTopic) bool {
+		t, exists := img.TopicByID(row.TopicID)
+		return exists && config.HoldsState(t.Name) || row.Topic != nil && config.HoldsState(*row.Topic)
+	}
+	return policy.MayProtect(img) || slices.ContainsFunc(req.TopicNames, config.HoldsState) ||
+		slices.ContainsFunc(req.Topics, holdsState)
+}
+
+// explainProtection assumes that the registry holds schemas.
+func explainProtection(img *image.Image, topic string) string {
+	return cmp.Or(policy.ExplainGiven(img, topic, false), policy.ExplainState(img, topic))
 }
 
 // explainSchemas returns why the registry's topic must stay, or "". If the topic may be empty, it waits for the

@@ -8,6 +8,8 @@ import (
 
 	"weir/internal/metadata/mirror"
 	"weir/internal/metadata/policy"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/security/acl"
 	"weir/internal/security/principal"
 )
@@ -76,4 +78,25 @@ func TestBrokerRefusesASuperuserForAnOlderController(t *testing.T) {
 	r.expect("a deletion", r.ask("root", deletion), kerr.PolicyViolation.Code)
 	shorter := mirrorEditRequest(mirror.Edit{Key: "log.retention.ms", Value: new("1")})
 	r.expect("a shorter retention", r.ask("root", shorter), kerr.PolicyViolation.Code)
+}
+
+func TestBrokerKeepsInternalTopicsFromAnOlderController(t *testing.T) {
+	r := newSecuredRig(t)
+	r.node.Controller = new(obedient)
+	name, id := "__consumer_offsets", uuid.UUID{9}
+	r.change(records.Versioned{Record: &records.TopicRecord{Name: name, TopicID: id}})
+	deletions := []*kmsg.DeleteTopicsRequest{
+		{Version: 5, TopicNames: []string{name}},
+		{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: &name}}},
+		{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}},
+	}
+	for _, req := range deletions {
+		r.expect("a deletion", r.ask("root", req), kerr.PolicyViolation.Code)
+	}
+	r.storeMirrorEdits(mirror.Edit{Key: policy.ExemptionKey(name), Value: new(id.String())})
+	for _, req := range deletions {
+		if codes := errorCodes(r.ask("root", req)); len(codes) > 0 {
+			t.Errorf("an exempt topic: codes %v", codes)
+		}
+	}
 }

@@ -13,6 +13,8 @@ import (
 	"weir/internal/api/adminlog"
 	"weir/internal/base/notice"
 	"weir/internal/base/vfs"
+	"weir/internal/metadata/policy"
+	"weir/internal/protocol/uuid"
 )
 
 func TestAdministrativeChangesAreLoggedOnce(t *testing.T) {
@@ -38,6 +40,11 @@ func TestAdministrativeChangesAreLoggedOnce(t *testing.T) {
 	must(nil, admin.CommitAllOffsets(ctx, "g", offsets))
 	must(admin.DeleteGroup(ctx, "g"))
 	must(admin.DeleteRecords(ctx, offsets))
+	internal, err := admin.ListTopicsWithInternal(ctx, "__consumer_offsets")
+	must(nil, err)
+	id := uuid.UUID(internal["__consumer_offsets"].ID).String()
+	exemption := policy.ExemptionKey("__consumer_offsets")
+	must(admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: exemption, Value: &id}}))
 	must(admin.DeleteTopic(ctx, "__consumer_offsets"))
 	n.want(notice.StateTopicDeleted, "__consumer_offsets", "", "")
 	n.ask(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
@@ -55,6 +62,7 @@ func TestAdministrativeChangesAreLoggedOnce(t *testing.T) {
 		"set_offsets group=g topic=t partitions=0:1" + from,
 		"delete_group group=g" + from,
 		"delete_records topic=t partitions=0:1" + from,
+		`alter_configs broker=all configs="set ` + exemption + "=" + id + `"` + from,
 		"delete_topic topic=__consumer_offsets" + from,
 		`alter_configs broker_logger=1 configs="set admin=ERROR"` + from,
 	}

@@ -4,11 +4,12 @@ import (
 	"strings"
 
 	"weir/internal/base/meaning"
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
 
-// ExemptionKey returns the config that exempts a topic from all protected prefixes. Its value is the topic's id, so a
-// later topic with the same name is protected again.
+// ExemptionKey returns the config that exempts a topic from all protected prefixes, or lets one of the brokers' own be
+// deleted. Its value is the topic's id, so a later topic with the same name is protected again.
 func ExemptionKey(topic string) string { return meaning.ExemptTopicPrefix + topic }
 
 // ParseExemptionKey is the inverse of ExemptionKey.
@@ -39,5 +40,5 @@ func IsExemptionInForce(img *image.Image, key, value string) bool {
 	}
 	topic, _ := ParseExemptionKey(key)
 	p, covered := findCovering(img, topic)
-	return covered && p.IsPrefix
+	return p.IsPrefix || !covered && config.HoldsState(topic)
 }

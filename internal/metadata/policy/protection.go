@@ -5,6 +5,7 @@
 package policy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -113,12 +114,22 @@ func ExplainGiven(img *image.Image, topic string, isRegistryEmpty bool) string {
 // MayProtect reports whether any topic can be protected.
 func MayProtect(img *image.Image) bool { return img.Protections().Len() > 0 || hasRegistry(img) }
 
-// CheckDeletion refuses to delete a protected topic.
+// CheckDeletion refuses to delete a protected topic, or one of the brokers' own that is not exempt.
 func CheckDeletion(img *image.Image, topic string) error {
-	if reason := Explain(img, topic); reason != "" {
+	if reason := cmp.Or(Explain(img, topic), ExplainState(img, topic)); reason != "" {
 		return errors.New(reason)
 	}
 	return nil
+}
+
+// ExplainState says why one of the brokers' own topics cannot be deleted, or returns "". Nothing else needs this
+// protection: they cannot be trimmed, and ignore the settings that would delete their records.
+func ExplainState(img *image.Image, topic string) string {
+	if !config.HoldsState(topic) || hasExemption(img, topic) {
+		return ""
+	}
+	return fmt.Sprintf("Topic %s is protected, because the brokers keep their state in it. "+
+		"To lift the protection, run: weir topic unprotect %[1]s", topic)
 }
 
 // MayTrim reports whether DeleteRecords is allowed. The registry's topic holds the used ids even without schemas.

@@ -112,7 +112,7 @@ func reportCovered(s *short.Session, topics []kmsg.MetadataResponseTopic, prefix
 		switch name := *t.Topic; {
 		case !strings.HasPrefix(name, prefix):
 		case config.HoldsState(name):
-			s.Errorf("Note: no prefix covers the internal topic %s; protect it by name.", name)
+			s.Errorf("Note: the internal topic %s needs no prefix; it is protected anyway.", name)
 		default:
 			covered = append(covered, name)
 		}

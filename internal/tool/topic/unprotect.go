@@ -10,11 +10,12 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
+	"weir/internal/config"
 	"weir/internal/metadata/policy"
 	"weir/internal/tool/internal/short"
 )
 
-// Unprotect removes protections, and exempts the named topics from the remaining prefixes.
+// Unprotect removes protections, and exempts the named topics that are internal or under a remaining prefix.
 // It succeeds for protections that do not exist, but fails if a named topic stays protected.
 func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) error {
 	wanted, err := parseProtections(names, prefixes)
@@ -31,13 +32,17 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 	isLifted := func(p policy.Protection) bool { return slices.Contains(wanted, p) }
 	after := current
 	after.Protections = slices.DeleteFunc(slices.Clone(current.Protections), isLifted)
-	exempt, err := planExemptions(ctx, s, after, names)
+	exempt, err := planExemptions(ctx, s, after, names, isHidden)
 	if err != nil {
 		return err
 	}
 	var exempted []string
 	for _, t := range exempt {
-		s.Warnf("a prefix protects topic %s. This exempts it, so that it can be deleted.", t.Name)
+		if loss := admin.InternalContent(t.Name); loss != "" {
+			s.Warnf("this lets clients delete the internal topic %s. If one does, %s.", t.Name, loss)
+		} else {
+			s.Warnf("a prefix protects topic %s. This exempts it, so that it can be deleted.", t.Name)
+		}
 		exempted = append(exempted, t.Name)
 	}
 	after.Exempt = slices.Concat(after.Exempt, exempted)
@@ -106,9 +111,14 @@ func judgeLifting(judge admin.Judge, lifted []policy.Protection, after admin.Pol
 	return risks
 }
 
-// planExemptions returns the named topics that a prefix would still protect.
-func planExemptions(ctx context.Context, s *short.Session, after admin.Policy, names []string) ([]admin.Topic, error) {
-	names = slices.DeleteFunc(short.Unique(names), func(name string) bool { return !after.Protects(name) })
+// planExemptions returns the named topics that would still be protected.
+func planExemptions(
+	ctx context.Context, s *short.Session, after admin.Policy, names []string, isHidden bool,
+) ([]admin.Topic, error) {
+	names = slices.DeleteFunc(short.Unique(names), func(name string) bool {
+		isInternal := config.HoldsState(name) && (after.Supported || isHidden) && !slices.Contains(after.Exempt, name)
+		return !isInternal && !after.Protects(name)
+	})
 	described, err := admin.DescribeTopics(ctx, s.Client, names...)
 	if err != nil {
 		return nil, err
@@ -132,7 +142,7 @@ func reportLifted(s *short.Session, current admin.Policy, lifted []policy.Protec
 	case !current.Supported:
 		s.Reportf("Removed the protection of %s, if it had one.", nameProtection(p))
 	case !p.IsPrefix && slices.Contains(current.Exempt, p.Name):
-		s.Reportf("Topic %s is exempt from the protected prefixes, until it is deleted or protected again.", p.Name)
+		s.Reportf("Topic %s is exempt from protection, until it is deleted or protected again.", p.Name)
 		return
 	case slices.Contains(current.Protections, p):
 		s.Reportf("Removed the protection of %s.", nameProtection(p))

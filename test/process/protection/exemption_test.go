@@ -3,6 +3,7 @@ package protection
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/test/harness/testnode"
@@ -70,4 +71,27 @@ func TestSchemasThatNoProtectedRecordUsesCanBeDeleted(t *testing.T) {
 		must(t, err)
 		expect(t, n, "schema delete --yes --permanent "+subject, code, "")
 	}
+}
+
+func TestDeletingEverythingKeepsCommittedOffsets(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, nil)
+	const offsets = "__consumer_offsets"
+	expect(t, n, "topic create a b", 0, "")
+	admin := n.Admin(t)
+	must(t, admin.CommitAllOffsets(t.Context(), "g", kadm.Offsets{"a": {0: {Topic: "a", At: 7}}}))
+	expect(t, n, "topics --delete --topic [^a].*", 1, lift+" "+offsets)
+	expect(t, n, "topic describe b", 1, "")
+	committed, err := admin.FetchOffsets(t.Context(), "g")
+	if must(t, err); committed["a"][0].At != 7 {
+		t.Errorf("the group has %v", committed)
+	}
+
+	expect(t, n, "topic unprotect "+offsets, 1, "all groups have lost their committed offsets")
+	expect(t, n, "topic unprotect --yes "+offsets, 0, "is exempt")
+	expect(t, n, "topic protections -o json", 0, offsets)
+	expect(t, n, "topic protect "+offsets, 0, "Ended the exemption")
+	expect(t, n, "topics --delete --topic "+offsets, 1, lift)
+	expect(t, n, "topic unprotect --yes "+offsets, 0, "is exempt")
+	expect(t, n, "topics --delete --topic "+offsets, 0, "")
 }
