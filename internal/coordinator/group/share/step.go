@@ -45,7 +45,8 @@ type Soft struct {
 	retryAt       time.Time // no initialization starts before
 	backoff       backoff.Delay[time.Duration]
 
-	restoredLosses int64 // see restoreState
+	restoredLosses int64              // see restoreState
+	awaited        map[uuid.UUID]bool // see noteAwaited
 }
 
 // inputs identifies all that a look at the subscribed topics depends on. Every change of a subscription raises the epoch.
