@@ -471,3 +471,58 @@ func TestEmptiedVoterJoinsOnlyWhenTheCommittedRecordsAreFlushed(t *testing.T) {
 		t.Error("it has not joined")
 	}
 }
+
+func TestEmptiedVoterAwaitsARecordOfEachNewLeader(t *testing.T) {
+	leader := LeaderAndEpoch{ID: 2, Epoch: 5}
+	h, _ := newLoneVoter(t, true, leader)
+	records := encode([]entryOnDisk{{epoch: 5, kind: 'd'}, {epoch: 5, kind: 'd'}})
+	h.respond(FetchResponse{Head: Head{Leader: leader}, HighWatermark: 2, Records: records})
+	leader = LeaderAndEpoch{ID: 3, Epoch: 6}
+	h.respond(FetchResponse{Head: Head{Code: FencedLeaderEpoch, Leader: leader}})
+	for _, next := range []struct {
+		epoch, wantID int32
+	}{{5, None}, {6, 1}} { // epoch 5 may have committed other voters beyond the stale high watermark
+		records := encode([]entryOnDisk{{epoch: next.epoch, kind: 'd'}})
+		h.respond(FetchResponse{Head: Head{Leader: leader}, HighWatermark: 1, Records: records})
+		if got := h.net[0].req.(FetchRequest).Replica.ID; got != next.wantID {
+			t.Errorf("after a record of epoch %d it fetches as node %d", next.epoch, got)
+		}
+	}
+}
+
+// Until the leader has taken a new offset for this voter, it may commit more with the one from before the loss.
+func TestEmptiedVoterTrustsAHighWatermarkOnlyOnceItsOffsetIsReplaced(t *testing.T) {
+	leader := LeaderAndEpoch{ID: 2, Epoch: 5}
+	for name, refusal := range map[string]FetchResponse{
+		"diverging": {Head: Head{Leader: leader}, HighWatermark: 1, Diverging: &Position{Offset: 1, Epoch: 5}},
+		"snapshot":  {Head: Head{Leader: leader}, HighWatermark: 1, Snapshot: &Position{Offset: 1, Epoch: 5}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, n := newLoneVoter(t, false, leader)
+			respond := func(wantID int32, r FetchResponse, wantAwaiting ...int32) {
+				t.Helper()
+				if got := h.net[0].req.(FetchRequest).Replica.ID; got != wantID {
+					t.Fatalf("it fetches as node %d, want %d", got, wantID)
+				}
+				h.respond(r)
+				wantAwaited(t, n, wantAwaiting...)
+			}
+			records := encode([]entryOnDisk{{epoch: 5, kind: 'd'}})
+			respond(None, FetchResponse{Head: Head{Leader: leader}, HighWatermark: 1, Records: records}, 2, 3)
+			respond(1, refusal, 2, 3)
+			h.run(h.t.RetryMs, 0)
+			respond(1, FetchResponse{Head: Head{Leader: leader}, HighWatermark: 1})
+		})
+	}
+}
+
+func TestNewVoterHearsOnlyResponsesThatComeFromTheVoter(t *testing.T) {
+	for code, wantIDs := range map[Code][]int32{
+		OK: nil, UnsupportedVersion: nil, BrokerNotAvailable: {2, 3}, InvalidVoterKey: {2, 3},
+	} {
+		h := newVoters(t, 1, 3, true)
+		h.start(1)
+		h.respond(VoteResponse{Head: Head{Code: code, Leader: LeaderAndEpoch{ID: None}}})
+		wantAwaited(t, h.nodes[1], wantIDs...)
+	}
+}
