@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/config"
+	"weir/internal/storage/segment"
 )
 
 func keepAnHour(c *config.Topic) { c.RetentionMs = time.Hour.Milliseconds() }
@@ -65,5 +66,21 @@ func TestReusedOffsetsDoNotInheritAnAge(t *testing.T) {
 	e.commitSegment(start)
 	if got := e.retainInDoubt(0); got != 1 {
 		t.Fatalf("the log starts at %d, want 1", got)
+	}
+}
+
+func TestSegmentIsHeldLongOnlyOnceItsLastRecordIs(t *testing.T) {
+	e := newEnv(t, keepAnHour)
+	e.append(spec{ts: monthAgo.UnixMilli()})
+	e.retainInDoubt(0)
+	e.clock.Advance(2 * time.Hour)
+	e.commitSegment(monthAgo)
+	// So it looks after the wall clock has jumped ahead.
+	check(t, e.fs.SetModTime(segment.Path(testDir, 0, segment.ExtLog, ""), monthAgo))
+	if e.retainInDoubt(0) != 0 {
+		t.Fatal("a record that has just arrived is deleted by a clock that is in doubt")
+	}
+	if got := e.retainInDoubt(2 * time.Hour); got != 2 {
+		t.Fatalf("the log starts at %d, want 2", got)
 	}
 }

@@ -143,3 +143,17 @@ func TestStoppedShareGroupStartsAddedPartitionsAtZero(t *testing.T) {
 		unanswered(r, "a further call", state)
 	})
 }
+
+func TestStartExpiresWithTheLatestCommitOfAnApplicationThatAssignsItself(t *testing.T) {
+	inApplication(t, classicProtocol, func(a *application) {
+		c := &client{app: a, epoch: -1, conn: newFakeConn()}
+		c.commit(7, 8)
+		pass(30 * time.Minute)
+		c.commit(7)
+		a.grow()
+		pass(45 * time.Minute)
+		a.wantOffsets(2, 7, -1, 0)
+		pass(time.Hour)
+		a.wantOffsets(0, -1, -1, -1)
+	})
+}

@@ -79,6 +79,9 @@ func TestRemovedSettingsKeepRecords(t *testing.T) {
 			"retention.ms=-1 | weir topic set own cleanup.policy=delete,compact retention.ms=-1 --yes"},
 		{"a short limit is not restored", compact + "own retention.ms=5; own cleanup.policy retention.ms", stopped},
 		{"removed twice", "own retention.ms=-1; own retention.ms; own retention.ms", endless},
+		{"after another key", "own retention.ms=-1 segment.ms=5; own segment.ms retention.ms", endless},
+		{"after an unchanged limit", "own retention.ms=-1; own retention.bytes=-1 retention.ms", endless},
+		{"before another key", "own retention.ms=-1; own retention.ms retention.bytes=-1", endless},
 		{"another key is set", "own retention.ms=-1; own retention.ms; own cleanup.policy=delete", endless},
 		{"a default is set", "own retention.ms=-1; own retention.ms; @ log.retention.ms=5", endless},
 
@@ -104,6 +107,8 @@ func TestRemovedSettingsKeepRecords(t *testing.T) {
 		{"purge in two steps", compact + "own cleanup.policy; own retention.ms=5", ""},
 		{"after that purge", compact + "own cleanup.policy; own retention.ms=5; own retention.ms", stopped},
 		{"a raised limit", compact + "own cleanup.policy retention.ms=999999999999", stopped},
+		{"a limit that is raised later", compact + "own cleanup.policy; own retention.ms=999999999999", stopped},
+		{"a limit that is repeated", compact + "own retention.ms=5; own cleanup.policy; own retention.ms=5", stopped},
 		{"a limit that was there", compact + "own retention.ms=5; own cleanup.policy", stopped},
 		{"only that limit acts", compact + "own cleanup.policy; own retention.bytes=5", "retention.ms=-1 " + restored},
 		{"the policy is lost again",
