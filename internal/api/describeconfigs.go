@@ -73,6 +73,9 @@ func (h *DescribeConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) w
 			for _, e := range describeCaller(c, wanted) {
 				row.Configs = append(row.Configs, configRow(req, e))
 			}
+			if wanted[meaning.ReportCoordinators] {
+				row.Configs = append(row.Configs, configRow(req, describeCoordinators(img)))
+			}
 		}
 		for _, e := range slices.Concat(h.listProtections(img, q), h.listFormer(img, q), listHolds(img, q)) {
 			row.Configs = append(row.Configs, configRow(req, e))

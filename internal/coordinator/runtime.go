@@ -91,6 +91,7 @@ type Runtime[C, S, R any] struct {
 	mu     sync.RWMutex
 	shards map[int32]*shard[C, S, R]
 	ended  bool
+	paused atomic.Int32 // partitions that have no shard until their next load
 }
 
 // New makes a runtime that leads nothing.
@@ -149,12 +150,14 @@ func (rt *Runtime[C, S, R]) again(s *shard[C, S, R]) {
 		return
 	}
 	delete(rt.shards, s.id)
+	rt.paused.Add(1)
 	// After a pause: should the reason still be there, this must not spin.
 	pause := ReloadPause
 	if s.damaged {
 		pause = DamagedPause
 	}
 	rt.o.Clock.AfterFunc(pause, func() {
+		defer rt.paused.Add(-1)
 		if st := s.replica.Status(); st.Leading {
 			rt.Leads(s.replica, st.LeaderEpoch)
 		}
@@ -270,9 +273,11 @@ func (rt *Runtime[C, S, R]) list(withReadOnly bool) (ids []int32, loading int) {
 			} else {
 				loading++
 			}
+		case phaseGone: // about to be loaded again, or given up
+			loading++
 		}
 	}
-	return ids, loading
+	return ids, loading + int(rt.paused.Load())
 }
 
 // phase of a shard.

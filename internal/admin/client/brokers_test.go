@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +21,8 @@ import (
 type unfencedCluster struct {
 	proxied     bool // broker 1 serves both addresses
 	coordinator int32
+	// elections, if set, counts the lookups of leaders. The first one finds broker 2.
+	elections *atomic.Int32
 }
 
 func (u unfencedCluster) respond(address string, h wire.Header, req kmsg.Request) []byte {
@@ -36,11 +39,16 @@ func (u unfencedCluster) respond(address string, h wire.Header, req kmsg.Request
 			})
 		}
 		resp.(*kmsg.ApiVersionsResponse).ErrorCode = kerr.RebootstrapRequired.Code
+	case *kmsg.DescribeConfigsRequest: // without Weir's reports
+		resp.(*kmsg.DescribeConfigsResponse).Resources = make([]kmsg.DescribeConfigsResponseResource, 1)
 	case *kmsg.MetadataRequest:
 		m := resp.(*kmsg.MetadataResponse)
 		m.ClusterID, m.Brokers = new("ours"), []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "b", Port: 1}, {NodeID: 2, Host: "b", Port: 2}}
 		for _, t := range req.Topics {
 			partitions := []kmsg.MetadataResponseTopicPartition{{Leader: 1}, {Partition: 1, Leader: u.coordinator, Replicas: []int32{1, 2}}}
+			if u.elections != nil && u.elections.Add(1) == 1 {
+				partitions[1].Leader = 2
+			}
 			m.Topics = append(m.Topics, kmsg.MetadataResponseTopic{Topic: t.Topic, Partitions: partitions})
 		}
 	}
@@ -80,12 +88,25 @@ func TestListingNeedsEveryCoordinatorAndNoOtherBroker(t *testing.T) {
 		{coordinator: 1}:                 nil,
 		{proxied: true, coordinator: 1}:  nil,
 		{proxied: true, coordinator: 2}:  wrongNodeError{2},
-		{proxied: true, coordinator: -1}: wrongNodeError{2},
+		{proxied: true, coordinator: -1}: ErrCoordinatorOffline,
 	} {
 		ctx, c := cluster.connect(t)
 		shards := c.SendSharded(ctx, "listGroups", kmsg.NewPtrListGroupsRequest())
 		if shards[0].Resp == nil || !errors.Is(shards[len(shards)-1].Err, want) {
 			t.Errorf("%+v: got %+v, want %v", cluster, shards, want)
 		}
+	}
+}
+
+func TestListingIsRepeatedIfACoordinatorMoves(t *testing.T) {
+	t.Parallel()
+	ctx, c := unfencedCluster{proxied: true, coordinator: 1, elections: new(atomic.Int32)}.connect(t)
+	list := func() kmsg.Request { return kmsg.NewPtrListGroupsRequest() }
+	shards := c.sendToCoordinators(ctx, "__consumer_offsets", list)
+	if err := shards[len(shards)-1].Err; !isCoordinatorChange(err) {
+		t.Errorf("during the move: %v", err)
+	}
+	if shards = c.sendToCoordinators(ctx, "__consumer_offsets", list); len(shards) != 1 || shards[0].Err != nil {
+		t.Errorf("after the move: %+v", shards)
 	}
 }

@@ -264,3 +264,13 @@ func (r *Rights) hidesTopic(ctx context.Context, topic string) bool {
 	_, visible := r.topics[topic]
 	return r.listed && !visible
 }
+
+// deniesReports reports whether brokers would log a request for a public report as a denial, which only Weir's do not.
+func (r *Rights) deniesReports(ctx context.Context) bool {
+	if !r.Lacks(ctx, OnCluster(kmsg.ACLOperationDescribeConfigs)) {
+		return false
+	}
+	deletion := OnCluster(kmsg.ACLOperationDelete) // only Weir's own report has it
+	last := r.find(deletion)
+	return !last.allows(deletion) && !last.forbids(deletion)
+}

@@ -62,12 +62,16 @@ func (r *reader) groups(quick bool, read func(string, func(context.Context) erro
 	if r.Topic(offsetsTopic) == nil || quick && !r.allServed() { // requests would wait for their timeouts
 		return
 	}
-	if down := slices.DeleteFunc(slices.Clone(r.Topic(offsetsTopic).Partitions), r.served); len(down) > 0 {
+	down := slices.DeleteFunc(slices.Clone(r.Topic(offsetsTopic).Partitions), r.served)
+	if len(down) > 0 {
 		r.skip("some groups", errors.New("their coordinator is down"), r.missingReplicas(down)...)
 	}
 	var listed []group.Listed
 	read("groups", func(ctx context.Context) (err error) {
 		listed, err = r.listGroups(ctx)
+		if len(down) > 0 && errors.Is(err, client.ErrCoordinatorOffline) {
+			return nil // noted above, with the brokers that it waits for
+		}
 		return err
 	})
 	read("the use of groups without members", func(ctx context.Context) (err error) {

@@ -44,10 +44,16 @@ func (r *reader) transactions(ctx context.Context) error {
 
 // openTransactions comes after the groups, so that it knows the transactions that they were seen to wait for.
 func (r *reader) openTransactions(ctx context.Context) (err error) {
-	if t := r.latest().Topic("__transaction_state"); t == nil || r.hasSilentBroker() {
+	t := r.latest().Topic("__transaction_state")
+	if t == nil || r.hasSilentBroker() {
 		return nil // there are none, or the examination is incomplete already and the request would wait
 	}
 	r.Open, err = txn.ListOpen(ctx, r.Client, surveyTimeout)
+	if errors.Is(err, client.ErrCoordinatorOffline) {
+		down := slices.DeleteFunc(slices.Clone(t.Partitions), r.served)
+		r.skip("some open transactions", err, r.missingReplicas(down)...)
+		return nil
+	}
 	return err
 }
 

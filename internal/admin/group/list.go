@@ -3,13 +3,11 @@ package group
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/admin"
 	"weir/internal/admin/client"
 )
 
@@ -45,31 +43,18 @@ type Filter struct {
 }
 
 // List lists groups by name. Brokers before 3.8 name no types: their groups are classic.
+// With an error, there may be more.
 func List(ctx context.Context, c *client.Client, f Filter) ([]Listed, error) {
 	read := ListAvailable
 	if f.selectsOnlyRunning() {
 		read = ListRunning
 	}
 	all, err := read(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(all, f.excludes), nil
+	return slices.DeleteFunc(all, f.excludes), err
 }
 
 // ListAvailable returns the groups of the brokers that respond, and an error if a coordinator may be missing.
 func ListAvailable(ctx context.Context, c *client.Client) ([]Listed, error) { return list(ctx, c, nil) }
-
-// CheckCoordinators fails if some groups are known to lack a coordinator. No broker lists those, or says so.
-func CheckCoordinators(ctx context.Context, c *client.Client) error {
-	t, _ := admin.DescribeTopic(ctx, c, offsetsTopic) // it may not exist yet, or be hidden from this user
-	for _, p := range t.Partitions {
-		if p.Leader < 0 {
-			return fmt.Errorf("%s has no leader, so its groups are unavailable; weir doctor shows why", p)
-		}
-	}
-	return nil
-}
 
 // ListRunning is ListAvailable for the groups with members. Brokers before 2.6 cannot filter, and return all groups.
 func ListRunning(ctx context.Context, c *client.Client) ([]Listed, error) {

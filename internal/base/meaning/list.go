@@ -63,6 +63,7 @@ func listReports() Section {
 			{"0.8", quote(ReportProducers), "a topic's open transactions, and how many producer ids it has", ""},
 			{"0.8", quote(ReportCleanupSuspended), "whether an invalid setting has stopped a topic's cleanup", ""},
 			{"0.9", quote(ReportFormer), "the removed settings that still keep records, each in a row of its own", ""},
+			{"0.9", quote(ReportCoordinators), "the leaders of the coordinators' partitions; any client may ask", ""},
 		},
 	}
 }

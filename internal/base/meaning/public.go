@@ -4,7 +4,8 @@ package meaning
 func ArePublic(keys []string) bool {
 	for _, key := range keys {
 		switch key {
-		case ReportRegistryURL, ReportRegistryServer, ReportPrincipal, ReportGroups, ReportOperations, ReportSuperUser:
+		case ReportRegistryURL, ReportRegistryServer, ReportPrincipal, ReportGroups, ReportOperations, ReportSuperUser,
+			ReportCoordinators:
 		default:
 			return false
 		}

@@ -33,6 +33,7 @@ const (
 	ReportGroups             = "weir.principal.groups"
 	ReportOperations         = "weir.principal.operations"
 	ReportSuperUser          = "weir.principal.super"
+	ReportCoordinators       = "weir.coordinators"
 	ReportNodeLogins         = "weir.node.logins"
 	ReportRegistryURL        = "weir.registry.url"
 	ReportRegistryServer     = "weir.registry.server"

@@ -117,9 +117,15 @@ func TestDamagedPartitionIsLoadedAfterItsRepair(t *testing.T) {
 		if n, err := r.offset(0, false); !errors.Is(err, kerr.NotCoordinator) {
 			r.Errorf("offset in a damaged log: %d, %v", n, err)
 		}
+		if listed, err := r.groups.List(t.Context(), nil, nil); err != kerr.CoordinatorLoadInProgress {
+			r.Errorf("the list leaves out a damaged partition: %v, %v", listed, err)
+		}
 		flip()
 		time.Sleep(coordinator.DamagedPause)
 		synctest.Wait()
 		r.wantOffset(0, 5)
+		if listed, err := r.groups.List(t.Context(), nil, nil); err != nil || len(listed) != 1 {
+			r.Errorf("the list after the repair: %v, %v", listed, err)
+		}
 	})
 }

@@ -1,6 +1,7 @@
 package consumergroups
 
 import (
+	"cmp"
 	"context"
 
 	"weir/internal/admin/client"
@@ -28,16 +29,16 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	if f.Types == nil {
 		f.Types = types
 	}
-	all, err := group.List(ctx, c, f)
-	if err != nil {
-		return err
+	all, incomplete := group.List(ctx, c, f)
+	if len(all) == 0 && incomplete != nil {
+		return incomplete
 	}
 	if g.Output != "" {
 		t := cli.Table{Columns: []string{"group", "type", "state"}}
 		for _, l := range all {
 			t.Add(l.ID, l.Type, l.State)
 		}
-		return e.Show(g.Output, t)
+		return cmp.Or(e.Show(g.Output, t), incomplete)
 	}
 	width := 15 // names stand 10 apart from the next column
 	for _, l := range all {
@@ -54,7 +55,7 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 		for _, l := range all {
 			e.Println(l.ID)
 		}
-		return nil
+		return incomplete
 	}
 	var rows [][]string
 	for _, l := range all {
@@ -68,5 +69,5 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 		rows = append(rows, row)
 	}
 	groupcli.Print(e, columns, rows)
-	return nil
+	return incomplete
 }

@@ -37,9 +37,7 @@ func find(ctx context.Context, c *client.Client, ids ...string) ([]group.Listed,
 			found = append(found, all[i])
 			continue
 		}
-		if incomplete == nil {
-			incomplete = cli.Wrap("group "+id+" was not found, but may exist: ", group.CheckCoordinators(ctx, c))
-		}
+		incomplete = cli.Wrap("group "+id+" was not found, but may exist: ", incomplete)
 		const hint = "weir group list shows the groups that you may describe"
 		return nil, cmp.Or(incomplete, short.NotFound("group", id, known, hint))
 	}

@@ -2,6 +2,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -70,16 +71,16 @@ func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 		return err
 	}
 	defer c.Close()
-	all, err := group.List(ctx, c, f)
-	if err != nil {
-		return err
+	all, incomplete := group.List(ctx, c, f)
+	if len(all) == 0 && incomplete != nil {
+		return incomplete
 	}
 	if g.Output != "" {
 		t := cli.Table{Columns: []string{"group", "type", "protocol", "state"}}
 		for _, l := range all {
 			t.Add(l.ID, l.Type, l.Protocol, l.State)
 		}
-		return e.Show(g.Output, t)
+		return cmp.Or(e.Show(g.Output, t), incomplete)
 	}
 	width := 20
 	for _, l := range all {
@@ -89,5 +90,5 @@ func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	for _, l := range all {
 		e.Printf("%-*s %-20s %-20s \n", width, l.ID, group.Title(l.Type), l.Protocol)
 	}
-	return nil
+	return incomplete
 }

@@ -18,21 +18,20 @@ import (
 
 // remove deletes groups, each on its own: those without members go.
 func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
-	all, err := group.List(ctx, c, group.Filter{Types: []string{"share"}})
-	if err != nil {
-		return err
-	}
+	all, incomplete := group.List(ctx, c, group.Filter{Types: []string{"share"}})
 	kept := map[string]error{}
 	for _, id := range ids {
 		i := slices.IndexFunc(all, func(l group.Listed) bool { return l.ID == id })
 		switch {
+		case i < 0 && incomplete != nil:
+			return incomplete
 		case i < 0:
 			kept[id] = fmt.Errorf("Group '%s' is not a share group.", id) //nolint:staticcheck // Apache Kafka's words
 		case all[i].State != "Empty":
 			kept[id] = fmt.Errorf("Share group '%s' is not EMPTY.", id) //nolint:staticcheck // Apache Kafka's words
 		}
 	}
-	_, err = groupcli.Delete(ctx, e, c, g.Output, "share", ids, kept)
+	_, err := groupcli.Delete(ctx, e, c, g.Output, "share", ids, kept)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -29,13 +30,17 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) erro
 	}
 	found, err := txn.List(ctx, c, req)
 	if err != nil {
-		return failed("Failed to list transactions", err)
+		err = failed("Failed to list transactions", err)
+	}
+	if len(found) == 0 && err != nil {
+		return err
 	}
 	t := cli.Table{Columns: []string{"transactionalId", "coordinator", "producerId", "transactionState"}}
 	for _, l := range found {
 		t.Add(l.TransactionalID, l.Coordinator, l.ProducerID, l.TransactionState)
 	}
-	return e.ShowOrTabulate(p.Output, []string{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}, t)
+	titles := []string{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}
+	return cmp.Or(e.ShowOrTabulate(p.Output, titles, t), err)
 }
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) error {

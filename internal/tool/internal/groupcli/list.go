@@ -1,6 +1,7 @@
 package groupcli
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -43,9 +44,9 @@ func List(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, kind 
 	if err != nil {
 		return err
 	}
-	all, err := group.List(ctx, c, group.Filter{Types: []string{kind}, States: states})
-	if err != nil {
-		return err
+	all, incomplete := group.List(ctx, c, group.Filter{Types: []string{kind}, States: states})
+	if len(all) == 0 && incomplete != nil {
+		return incomplete
 	}
 	t := cli.Table{Columns: []string{"group", "state"}}
 	var rows [][]string
@@ -55,7 +56,7 @@ func List(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, kind 
 	}
 	switch {
 	case g.Output != "":
-		return e.Show(g.Output, t)
+		return cmp.Or(e.Show(g.Output, t), incomplete)
 	case g.Has("state"):
 		Print(e, []Column{{Title: "GROUP", Width: 15}, {Title: "STATE", Width: 0}}, rows)
 	default:
@@ -63,5 +64,5 @@ func List(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, kind 
 			e.Println(l.ID)
 		}
 	}
-	return nil
+	return incomplete
 }
