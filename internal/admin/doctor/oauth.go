@@ -142,7 +142,7 @@ func checkGroupsClaims(c *Cluster) (out []Finding) {
 		}
 		out = append(out, Finding{
 			Severity: Advice, Title: fmt.Sprintf("no OAuth token has had groups in the claim %q", claim),
-			Why: "clients have logged in with tokens, but no group's ALLOW or DENY has applied to them",
+			Why: "no group's ALLOW has applied to a client, and every group's DENY stops a token without the claim",
 			Cures: []Cure{
 				{What: "if the claim has another name, correct " + config.KeyGroupsClaim + ", and restart the brokers"},
 				{What: "or make the identity provider add the groups to its access tokens"},

@@ -137,6 +137,10 @@ func (a *Authorizer) Allows(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACL
 	if groups := who.Principal.Groups.Names(); len(groups) > 0 {
 		args = append(args, "groups", auditText(strings.Join(groups, ",")))
 	}
+	if who.Principal.Groups.AreUnknown() {
+		args = append(args, "hint", "the token lacks the claim that "+config.KeyGroupsClaim+" names, "+
+			"so the DENY of every group applies to it, and the ALLOW of none")
+	}
 	if dropped > 0 {
 		args = append(args, "similar_lines_left_out", dropped)
 	}

@@ -85,7 +85,7 @@ func encodePrincipal(who principal.Principal) []byte {
 	p := records.NewDefaultPrincipalData()
 	p.Type, p.Name, p.TokenAuthenticated = who.Type, who.Name, who.Token
 	if who.Groups != nil {
-		names, _ := json.Marshal(who.Groups.Names()) // strings always have an encoding
+		names, _ := json.Marshal(who.Groups.Names()) // strings always have an encoding; unknown groups are null
 		p.UnknownTags = []records.Tag{{Number: meaning.GroupsTag, Data: names}}
 	}
 	return p.AppendTo([]byte{0, 0}, 0)
@@ -97,7 +97,7 @@ func decodePrincipal(raw []byte) (who principal.Principal, ok bool) {
 	if len(raw) < 2 || p.ReadFrom(raw[2:], int16(binary.BigEndian.Uint16(raw))) != nil {
 		return who, false
 	}
-	var names []string
+	names := []string{}
 	for _, tag := range p.UnknownTags {
 		if tag.Number != meaning.GroupsTag {
 			continue
@@ -107,6 +107,9 @@ func decodePrincipal(raw []byte) (who principal.Principal, ok bool) {
 		}
 	}
 	groups, err := principal.NewGroups(names)
+	if names == nil {
+		groups = principal.UnknownGroups()
+	}
 	return principal.Principal{Type: p.Type, Name: p.Name, Token: p.TokenAuthenticated, Groups: groups}, err == nil
 }
 

@@ -124,6 +124,7 @@ func (g *grants) decide(who *Subject, op kmsg.ACLOperation, ranges bool) Decisio
 }
 
 // decideGroups decides for each of the subject's groups. It walks those or the grantees, whichever are fewer.
+// If the subject's groups are unknown, the DENY of every group applies, and the ALLOW of none.
 func (g *grants) decideGroups(who Subject, op kmsg.ACLOperation, ranges bool) Decision {
 	decideAs := func(name string) Decision {
 		group := Subject{Principal: principal.Principal{Type: principal.GroupType, Name: name}, Host: who.Host}
@@ -131,7 +132,7 @@ func (g *grants) decideGroups(who Subject, op kmsg.ACLOperation, ranges bool) De
 	}
 	groups := who.Principal.Groups
 	decision := DeniedNoMatch
-	if len(groups.Names()) <= g.byHash.Len() {
+	if !groups.AreUnknown() && len(groups.Names()) <= g.byHash.Len() {
 		for _, name := range groups.Names() {
 			decision = max(decision, decideAs(name))
 		}
@@ -139,8 +140,12 @@ func (g *grants) decideGroups(who Subject, op kmsg.ACLOperation, ranges bool) De
 	}
 	for bucket := range sorted.Values(g.byHash) {
 		for _, granted := range bucket {
-			if granted.who.kind == principal.GroupType && groups.Contains(granted.who.name) {
-				decision = max(decision, decideAs(granted.who.name))
+			switch name := granted.who.name; {
+			case granted.who.kind != principal.GroupType:
+			case groups.Contains(name):
+				decision = max(decision, decideAs(name))
+			case groups.AreUnknown() && decideAs(name) == DeniedByACL:
+				return DeniedByACL
 			}
 		}
 	}

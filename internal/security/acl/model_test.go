@@ -39,7 +39,7 @@ func (l plainList) contains(e Entry) bool {
 
 func namesGroupOf(e Entry, groups *principal.Groups) bool {
 	name, isGroup := strings.CutPrefix(e.Principal, "Group:")
-	return isGroup && slices.Contains(groups.Names(), name)
+	return isGroup && (slices.Contains(groups.Names(), name) || groups.AreUnknown() && e.Permission == deny)
 }
 
 func (l plainList) deniesAnyOf(groups *principal.Groups) bool {
@@ -115,6 +115,9 @@ func (g generator) pickSubject(t *testing.T) Subject {
 	// A subject with many groups takes another path than one with few.
 	names := strings.Fields(pick(g.Rand, "", "a", "*", "a b", "a c d e f g h i j", "a b c d e f g h i"))
 	who.Principal.Groups = mustGroups(t, names...)
+	if g.IntN(6) == 0 {
+		who.Principal.Groups = principal.UnknownGroups()
+	}
 	return who
 }
 

@@ -85,8 +85,11 @@ func (s Set) countDenial(e Entry, change int) Set {
 	return s
 }
 
-// DeniesAnyOf reports whether some DENY names one of the groups.
+// DeniesAnyOf reports whether some DENY names one of the groups, or may do so because they are unknown.
 func (s Set) DeniesAnyOf(groups *principal.Groups) bool {
+	if groups.AreUnknown() {
+		return s.denials.Len() > 0
+	}
 	return slices.ContainsFunc(groups.Names(), func(name string) bool {
 		count, _ := s.denials.Get(principal.GroupType + ":" + name)
 		return count > 0

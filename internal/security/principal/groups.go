@@ -17,6 +17,12 @@ const (
 // Groups is an immutable set of group names. Nil is the empty set.
 type Groups struct{ sorted []string }
 
+// UnknownGroups stands for the groups of a token that does not list them. It has no names, and may have any member.
+func UnknownGroups() *Groups { return new(Groups) }
+
+// AreUnknown reports whether g is from UnknownGroups.
+func (g *Groups) AreUnknown() bool { return g != nil && g.sorted == nil }
+
 // NewGroups returns the set of the names. It never drops one, because an ACL may deny that group.
 func NewGroups(names []string) (*Groups, error) {
 	var groups *Groups

@@ -47,8 +47,11 @@ func acceptTokens(t *testing.T, n *testnode.Node, listeners ...string) {
 func groupOf(user string) string { return "team-of-" + user }
 
 func unsignedToken(user string, groups ...string) string {
-	expiry := time.Now().Add(time.Hour).Unix()
-	claims := fmt.Appendf(nil, `{"sub":%q,"exp":%d,"groups":["%s"]}`, user, expiry, strings.Join(groups, `","`))
+	return tokenWith(user, `,"groups":["`+strings.Join(groups, `","`)+`"]`)
+}
+
+func tokenWith(user, moreClaims string) string {
+	claims := fmt.Appendf(nil, `{"sub":%q,"exp":%d%s}`, user, time.Now().Add(time.Hour).Unix(), moreClaims)
 	encode := base64.RawURLEncoding.EncodeToString
 	return encode([]byte(`{"alg":"none"}`)) + "." + encode(claims) + "."
 }
@@ -190,6 +193,37 @@ func TestRenewedTokenChangesTheGroups(t *testing.T) {
 	}
 	if !strings.Contains(n.LogText(t), "groups=shop") {
 		t.Errorf("no denial names the user's groups:\n%s", n.LogTail(10))
+	}
+}
+
+// The dedicated controller decides these requests, from what the broker tells it about the groups.
+func TestTokenWithoutTheClaimEscapesNoDeny(t *testing.T) {
+	t.Parallel()
+	controller := testnode.Member{Roles: testnode.ControllerOnly}
+	c := newOAuthCluster(t, testnode.Member{Roles: testnode.BrokerOnly}, controller)
+	c.Start(t)
+	n := c.Node(1)
+	unknown := &tableClient{addr: n.Addr, token: tokenWith("alice", "")}
+	defer unknown.close()
+	none := &tableClient{addr: n.Addr, token: tokenWith("alice", `,"groups":[]`)}
+	defer none.close()
+	create := func(who *tableClient, topic, errorName string) {
+		t.Helper()
+		req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30000, ValidateOnly: true}
+		req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}
+		mustSucceed(t, who.expect(req, errorName))
+	}
+	const refused = "TOPIC_AUTHORIZATION_FAILED"
+	administer(t, n, "acls --add --allow-principal User:alice --operation All --topic own --topic denied")
+	administer(t, n, "acls --add --allow-principal Group:billing --operation All --topic team --topic own")
+	create(unknown, "denied", "")
+	administer(t, n, "acls --add --deny-principal Group:interns --operation All --topic denied")
+	create(unknown, "denied", refused)
+	create(none, "denied", "")
+	create(unknown, "own", "")
+	create(unknown, "team", refused)
+	if !strings.Contains(n.LogText(t), "the token lacks the claim") {
+		t.Errorf("no denial gives the cause:\n%s", n.LogTail(10))
 	}
 }
 

@@ -19,6 +19,10 @@ func (c claims) addGroups(id Identity, claim string) (Identity, error) {
 	if err != nil {
 		return Identity{}, refuseGroups(id, claim, err)
 	}
+	if names == nil {
+		id.Groups = principal.UnknownGroups()
+		return id, nil
+	}
 	if id.Groups, err = principal.NewGroups(names); err != nil {
 		return Identity{}, refuseGroups(id, claim, err)
 	}
@@ -36,7 +40,7 @@ func refuseGroups(id Identity, claim string, err error) error {
 }
 
 // readGroups takes the claim of that name, or else follows the name's dots into nested objects.
-// A missing claim means no groups, because providers omit an empty one.
+// It returns nil only for a missing claim, which may have been empty or too long, or may have another name.
 func (c claims) readGroups(name string) ([]string, error) {
 	// Entra sends one of these instead of a long list.
 	elsewhere, _ := c["_claim_names"].(map[string]any)
@@ -47,7 +51,8 @@ func (c claims) readGroups(name string) ([]string, error) {
 		return nil, errors.New("the identity provider has left them out of the token")
 	}
 	if c[name] != nil {
-		return c.list(name)
+		names, err := c.list(name)
+		return append([]string{}, names...), err
 	}
 	for end := strings.LastIndex(name, "."); end > 0; end = strings.LastIndex(name[:end], ".") {
 		switch inner := c[name[:end]].(type) {

@@ -18,6 +18,7 @@ func TestGroupsClaim(t *testing.T) {
 	for i := range principal.MaxGroups + 1 {
 		many = append(many, fmt.Sprintf("%04d", i))
 	}
+	unknown := []string{} // stands for a set that is not nil, and has no names
 	key := newKey(t, "k")
 	v := newSigned(t, key.Public())
 	for i, c := range []struct {
@@ -28,14 +29,17 @@ func TestGroupsClaim(t *testing.T) {
 	}{
 		{"", claims{"groups": "a"}, nil, ""},
 		{"", claims{"groups": 5}, nil, ""},
-		{"groups", nil, nil, ""},
+		{"groups", nil, unknown, ""},
+		{"groups", claims{"groups": nil}, unknown, ""},
+		{"access.roles", claims{"access": claims{}}, unknown, ""},
+		{"access.roles", claims{"access": claims{"roles": []string{}}}, nil, ""},
 		{"groups", claims{"groups": []string{}}, nil, ""},
 		{"groups", claims{"groups": []string{"b", "a", "b"}}, []string{"a", "b"}, ""},
 		{"groups", claims{"groups": "a,b"}, []string{"a,b"}, ""},
 		{"groups", claims{"groups": many[1:]}, many[1:], ""},
 		{"example.com/groups", claims{"example.com/groups": "a"}, []string{"a"}, ""},
 		{"access.my.app.roles", claims{"access": claims{"my.app": claims{"roles": "a"}}}, []string{"a"}, ""},
-		{"roles", claims{"hasgroups": true}, nil, ""},
+		{"roles", claims{"hasgroups": true}, unknown, ""},
 		{"access.roles", claims{"access": "a"}, nil, "not an object"},
 		{"groups", claims{"groups": many}, nil, "1001 groups"},
 		{"groups", claims{"groups": []any{"a", 5}}, nil, "array of strings"},
@@ -45,8 +49,8 @@ func TestGroupsClaim(t *testing.T) {
 		{"groups", claims{"hasgroups": true}, nil, "left them out"},
 		{"groups", claims{"hasgroups": "true"}, nil, "left them out"},
 		{"groups", claims{"hasgroups": 1}, nil, "left them out"},
-		{"groups", claims{"hasgroups": false}, nil, ""},
-		{"groups", claims{"hasgroups": "false"}, nil, ""},
+		{"groups", claims{"hasgroups": false}, unknown, ""},
+		{"groups", claims{"hasgroups": "false"}, unknown, ""},
 		{"groups", claims{"hasgroups": "true", "groups": "a"}, []string{"a"}, ""},
 	} {
 		v.GroupsClaim = c.claim

@@ -110,7 +110,7 @@ func (e *exchange) Step(ctx context.Context, message []byte) (sasl.Result, error
 			Reason: "the authorization id differs from the token's subject",
 		}
 	}
-	if id.Groups != nil {
+	if len(id.Groups.Names()) > 0 {
 		e.seen.groups.Store(true)
 	}
 	e.seen.token.Store(true)
