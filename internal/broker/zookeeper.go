@@ -35,6 +35,8 @@ func (b *Broker) openZooKeeper() error {
 		ClusterID: b.dirs.ClusterID(), Chroot: settings.Chroot, Clock: b.clock, Logger: logger,
 		Voters: member.Voters, CaughtUp: member.Ready(), HasLeader: b.transport.HasLeader, CatchUp: b.quorum.CatchUp,
 		ReadOnly: func(img *image.Image) string { return zklistener.ReadOnly(settings.Writes, b.o.Node, b.eff(), img) },
+
+		HidesNames: func(img *image.Image) bool { return zklistener.HidesNames(settings.Writes, img) },
 	}
 	if b.authorizer != nil {
 		node.Authorizer, o.Policy = b.authorizer, b.authorizer.Policy()

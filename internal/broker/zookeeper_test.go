@@ -11,6 +11,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	saslplain "github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"weir/internal/broker"
 )
@@ -217,6 +219,47 @@ listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.secu
 			if c.want != nil {
 				n.wantLog("weir.zookeeper.writes.enable")
 			}
+		})
+	}
+}
+
+func TestZooKeeperHidesNamesIfEveryListenerIsSecured(t *testing.T) {
+	const sasl = `
+listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,OPEN:PLAINTEXT
+inter.broker.listener.name=PLAINTEXT
+sasl.enabled.mechanisms=PLAIN
+sasl.mechanism.inter.broker.protocol=PLAIN
+listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+  username="a" password="b" user_a="b";
+`
+	for more, isShown := range map[string]bool{
+		"":                                   false,
+		"weir.zookeeper.writes.enable=false": false,
+		"weir.zookeeper.writes.enable=true":  true,
+		"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0,OPEN://127.0.0.1:0": true,
+	} {
+		t.Run(more, func(t *testing.T) {
+			n := startZooKeeperNode(t, zooKeeperProperties+sasl+more)
+			c := newClient(t, n.broker, kgo.SASL(saslplain.Auth{User: "a", Pass: "b"}.AsMechanism()))
+			defer c.Close()
+			admin := kadm.NewClient(c)
+			_, topicErr := admin.CreateTopic(t.Context(), 1, 1, nil, "secret")
+			_, quotaErr := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+				Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("secret")}},
+				Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1024}},
+			}})
+			if err := errors.Join(topicErr, quotaErr); err != nil {
+				t.Fatal(err)
+			}
+			n.wantChildren("/brokers/ids", "1")
+			for _, dir := range []string{"/brokers/topics", "/config/topics", "/config/clients"} {
+				names, _, listErr := n.Children(dir)
+				exists, _, err := n.Exists(dir + "/secret")
+				if err != nil || exists != isShown || slices.Contains(names, "secret") != isShown {
+					t.Errorf("%s: %v, %v; %t, %v", dir, names, listErr, exists, err)
+				}
+			}
+			n.wantChildren("/controllers", "1")
 		})
 	}
 }

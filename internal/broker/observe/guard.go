@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,14 +42,14 @@ type GuardOptions struct {
 	Static     *config.Static
 	Node       *config.Node
 	Listeners  Listeners
-	Authorizer Authorizer
+	Authorizer Authorizer      // unused unless Static names one
 	CaughtUp   <-chan struct{} // closed once a broker has its users, ACLs and stored settings
 	Limits     *limit.Set
 	Logger     *slog.Logger
 }
 
-// Guard is the metrics.Guard of a node with an authorizer. Names need Describe on the cluster, with which Kafka's
-// requests also list all topics, groups and users.
+// Guard is a node's metrics.Guard. With an authorizer, names need Describe on the cluster, with which Kafka's requests
+// also list all topics, groups and users. Without one, they need a login if every listener does.
 type Guard struct {
 	o      GuardOptions
 	choice httplogin.Choice
@@ -77,24 +78,31 @@ func NewGuard(o GuardOptions) (*Guard, error) {
 	return g, g.choice.Check(named)
 }
 
-// chooseListener runs for each request, because the dynamic configuration can change the listeners.
-func (g *Guard) chooseListener() (network.Listener, error) {
+// listeners runs for each request, because the dynamic configuration can change them.
+func (g *Guard) listeners() (all []network.Listener) {
 	if g.o.Node.Broker {
-		return g.choice.Choose(g.o.Listeners.ClientListeners())
+		return g.o.Listeners.ClientListeners()
 	}
-	var all []network.Listener
 	for _, name := range g.o.Node.ControllerListeners {
 		if s, open := g.o.Listeners.SecurityOf(name); open {
 			all = append(all, network.Listener{Name: name, Security: s})
 		}
 	}
-	return g.choice.Choose(all)
+	return all
+}
+
+func (g *Guard) chooseListener() (network.Listener, error) { return g.choice.Choose(g.listeners()) }
+
+// isOpen reports whether a listener shows all names without a login anyway.
+func (g *Guard) isOpen() bool {
+	admitsAnybody := func(l network.Listener) bool { return !l.Security.RequiresLogin() }
+	return !g.choice.Authorizer && slices.ContainsFunc(g.listeners(), admitsAnybody)
 }
 
 // TLS returns the listener's configuration, but lets a client without a certificate read what needs no login.
 func (g *Guard) TLS() *tls.Config {
 	l, err := g.chooseListener()
-	if err != nil || l.Security.TLS == nil {
+	if err != nil || l.Security.TLS == nil || g.isOpen() {
 		return nil
 	}
 	c := l.Security.TLS().Clone()
@@ -118,6 +126,9 @@ func (g *Guard) findNodeLogins(chosen network.Security) (network.Security, bool)
 
 // Admit implements metrics.Guard.
 func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (metrics.Hidden, bool) {
+	if g.isOpen() {
+		return "", true
+	}
 	l, err := g.chooseListener()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -168,7 +179,7 @@ func (g *Guard) authorize(r *http.Request, s network.Security) error {
 	}
 	who := acl.Subject{Host: remote.Addr().Unmap().WithZone("")}
 	who.Principal, err = g.logins.Identify(r, s, g.choice, who.Host)
-	if err != nil {
+	if err != nil || !g.choice.Authorizer {
 		return err
 	}
 	if !g.o.Authorizer.Allows(who, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster, acl.ClusterName) {

@@ -24,7 +24,6 @@ func ReadOnly(writes *bool, node *config.Node, eff *config.Effective, img *image
 		listeners = append(listeners, now.Listeners...)
 	}
 	secured := slices.ContainsFunc(listeners, func(l config.Listener) bool { return l.TLS() || l.SASL() })
-	isSecured := func(e image.Endpoint) bool { return e.Protocol != int16(network.Plaintext) }
 	for broker := range img.Brokers() {
 		secured = secured || slices.ContainsFunc(broker.Endpoints, isSecured)
 	}
@@ -36,6 +35,23 @@ func ReadOnly(writes *bool, node *config.Node, eff *config.Effective, img *image
 	}
 	return "the cluster has listeners with SSL or SASL, and ZooKeeper clients do not authenticate; use --bootstrap-server, or set " +
 		config.KeyZooKeeperWrites + "=true"
+}
+
+func isSecured(e image.Endpoint) bool { return e.Protocol != int16(network.Plaintext) }
+
+// HidesNames reports whether a node without an authorizer shows only the cluster's addresses. One broker whose
+// listeners are all secured is enough, because a retired broker stays registered with its old ones.
+func HidesNames(writes *bool, img *image.Image) bool {
+	if writes != nil && *writes {
+		return false
+	}
+	isOpen := func(e image.Endpoint) bool { return !isSecured(e) }
+	for broker := range img.Brokers() {
+		if !slices.ContainsFunc(broker.Endpoints, isOpen) {
+			return true
+		}
+	}
+	return false
 }
 
 // LogAddress logs where the listener is, and warns if other machines can reach it.

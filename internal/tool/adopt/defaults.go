@@ -1,6 +1,10 @@
 package adopt
 
-import "weir/internal/config"
+import (
+	"slices"
+
+	"weir/internal/config"
+)
 
 const titleDefaults = "Weir behaves differently by default"
 
@@ -17,8 +21,11 @@ func (r *Report) checkDefaults(n Node) {
 	if !n.Config.Broker {
 		return
 	}
-	if n.Config.MetricsListener != nil && n.Static.MetricsNeedLogin() {
-		r.add(Advice, titleDefaults, "metrics that name topics, groups, users or client ids need a login with "+
+	isSecured := func(l config.Listener) bool { return l.SASL() || l.TLS() }
+	mayNeedLogin := n.Static.Authorizer() || slices.ContainsFunc(n.Config.Listeners, isSecured)
+	if n.Config.MetricsListener != nil && mayNeedLogin && !n.Static.Bool(config.KeyMetricsAnonymous) {
+		r.add(Advice, titleDefaults, "with an authorizer, or logins on all listeners, metrics that name topics, "+
+			"groups, users or client ids need a login with "+
 			"Describe on the cluster, so give the scraper one first, or alerts on them fall silent; "+
 			"%s=true shows them to anybody", config.KeyMetricsAnonymous)
 	}

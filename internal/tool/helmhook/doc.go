@@ -4,7 +4,7 @@
 // OnDelete. Roll replaces the pods and restores the strategy. The chart renders no strategy, so changes that run no hooks, such as
 // kubectl rollout restart, still take effect.
 //
-// The state of the cluster comes from the pods' metrics ports, which respond even without a quorum. With an authorizer,
-// the series of replicas need the nodes' certificate.
+// The state of the cluster comes from the pods' metrics ports, which respond even without a quorum.
+// On a secured cluster, the series of replicas need the nodes' certificate.
 // The decisions are in step.go, replicas.go and links.go, which do no I/O.
 package helmhook

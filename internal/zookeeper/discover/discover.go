@@ -212,11 +212,11 @@ func (s *session) read(chroot string) (*Cluster, error) {
 		return nil, &ChrootError{Server: s.server, Asked: chroot}
 	}
 	if len(cluster.Brokers) == 0 {
-		_, topics, err := s.conn.Exists(root + "/brokers/topics")
+		isShown, topics, err := s.conn.Exists(root + "/brokers/topics")
 		if err != nil {
 			return nil, fmt.Errorf("%s/brokers/topics: %w", root, err)
 		}
-		cluster.Unused = topics.NumChildren == 0
+		cluster.Unused = isShown && topics.NumChildren == 0
 	}
 	cluster.Dynamic = slices.ContainsFunc(cluster.Controllers, func(n Node) bool { return n.kraftVersion > 0 })
 	return cluster, nil

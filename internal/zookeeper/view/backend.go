@@ -47,6 +47,8 @@ type Options struct {
 	HasLeader func() bool
 	// ReadOnly returns why clients may not write, or "".
 	ReadOnly func(*image.Image) string
+	// HidesNames sets znodes.View.HidesNames if there is no Policy.
+	HidesNames func(*image.Image) bool
 	// CatchUp returns when Apply has seen everything that was committed before the call.
 	CatchUp func(context.Context) error
 	// Admin authorizes a client's request and executes it.

@@ -56,6 +56,8 @@ func (s *session) view(tree *znodes.Tree) znodes.View {
 	v := znodes.View{Tree: tree, Floor: s.floor}
 	if s.b.o.Policy != nil {
 		v.Access = &access{s.b.o.Policy, tree.Image().ACLs(), s.who}
+	} else {
+		v.HidesNames = s.b.o.HidesNames(tree.Image())
 	}
 	return v
 }

@@ -42,6 +42,7 @@ func newNode(t *testing.T) *node {
 		Admin: func(_ context.Context, _ acl.Subject, req kmsg.Request) (kmsg.Response, error) {
 			return n.admin(req), nil
 		},
+		HidesNames: func(*image.Image) bool { return false },
 	})
 	n.admin = kmsg.Request.ResponseKind
 	n.apply(&records.TopicRecord{Name: "t", TopicID: uuid.UUID{0: 1}}, partition(1, 0))

@@ -21,6 +21,8 @@ type Access interface {
 type View struct {
 	*Tree
 	Access Access // nil: everything
+	// HidesNames leaves only what a broker or a tool needs to find the cluster.
+	HidesNames bool
 	// Floor is the lowest zxid in any stat. Nodes stamp the same change differently, so a client that has reconnected may have
 	// seen any zxid up to its last one on any znode.
 	Floor int64
@@ -39,8 +41,20 @@ func (v View) seesTopic(name string) bool {
 	return ok && v.permitsTopic(kmsg.ACLOperationDescribe, name)
 }
 
+// isPublic is false for the list of topics, because an empty one would make a joining broker take the cluster for new.
+func (n node) isPublic() bool {
+	switch n.kind {
+	case aboveChroot, clusterID, controllerEpoch, activeController, voter, broker:
+		return true
+	}
+	return n.kind == directory && n.path != pathTopics
+}
+
 // exists requires the rights that the Kafka request for the same information requires.
 func (v View) exists(n node) bool {
+	if v.HidesNames && !n.isPublic() {
+		return false
+	}
 	switch n.kind {
 	case aboveChroot, directory, clusterID, controllerEpoch:
 		return true

@@ -84,10 +84,12 @@ func startSecured(t *testing.T, o testnode.ClusterOptions) *cluster {
 	c.Start(t)
 	c.client = c.Client(t, kgo.ClientID(secretClient), kgo.UnknownTopicRetries(-1))
 	c.admin = kadm.NewClient(c.client)
-	acl := kadm.NewACLs().Allow("User:" + scraper).AllowHosts("*").Clusters().Operations(kadm.OpDescribe)
-	created, err := c.admin.CreateACLs(t.Context(), acl.ResourcePatternType(kadm.ACLPatternLiteral))
-	check(t, err)
-	check(t, created[0].Err)
+	if !o.Security.NoAuthorizer {
+		acl := kadm.NewACLs().Allow("User:" + scraper).AllowHosts("*").Clusters().Operations(kadm.OpDescribe)
+		created, err := c.admin.CreateACLs(t.Context(), acl.ResourcePatternType(kadm.ACLPatternLiteral))
+		check(t, err)
+		check(t, created[0].Err)
+	}
 	c.createTopic(t, secretTopic, 1, 1, nil)
 	c.produce(t, secretTopic, 0, 1)
 	c.commit(t, secretGroup, secretTopic, 1, 1)
@@ -203,5 +205,27 @@ func TestNamesCanBeOpenedToAnybody(t *testing.T) {
 		Members: []testnode.Member{{}}, Props: map[string]string{"weir.metrics.anonymous.enable": "true"},
 		Security: &testnode.Security{Protocol: "SASL_PLAINTEXT"},
 	})
+	c.awaitNames(t, visitor{})
+}
+
+func TestNamesNeedALoginWithoutAnAuthorizer(t *testing.T) {
+	t.Parallel()
+	c := startSecured(t, testnode.ClusterOptions{
+		Members: []testnode.Member{{}}, Props: map[string]string{},
+		Security: &testnode.Security{Protocol: "SASL_PLAINTEXT", Users: []string{"app"}, NoAuthorizer: true},
+	})
+	n := c.Node(1)
+	c.awaitNames(t, visitor{nil, "app", testnode.Password("app")})
+	check(t,
+		visitor{}.expectNoNames(n, "no_login"),
+		visitor{}.expect(n, "/debug/pprof/heap", http.StatusForbidden),
+		visitor{}.expect(n, "/readyz", http.StatusOK),
+		visitor{nil, "app", "wrong"}.expect(n, "/metrics", http.StatusUnauthorized))
+
+	// One listener without a login shows the names anyway.
+	n.Stop(t)
+	n.SetProp(t, "listeners", n.Prop("listeners")+",OPEN://"+freeAddress(t))
+	n.SetProp(t, "listener.security.protocol.map", n.Prop("listener.security.protocol.map")+",OPEN:PLAINTEXT")
+	n.Start(t)
 	c.awaitNames(t, visitor{})
 }

@@ -22,14 +22,16 @@ func TestChartIsOpenOnlyOnRequest(t *testing.T) {
 		{"external.type=NodePort,external.allowAnonymous=true", "<nil>"},
 		{"external.type=NodePort,allowAnonymous=true", "or external.allowAnonymous"},
 		{secured, "<nil>"},
-		{listener + "SASL_SSL", "<nil>"},
-		{listener + `SSL,config.ssl\.client\.auth=required`, "<nil>"},
+		{listener + "SASL_SSL,hooks.enabled=false", "<nil>"},
+		{listener + `SSL,config.ssl\.client\.auth=required,hooks.enabled=false`, "<nil>"},
 
 		{secured + "podMonitor.enabled=true", "needs podMonitor.secretName"},
 		{secured + `podMonitor.enabled=true,config.weir\.metrics\.anonymous\.enable=true`, "<nil>"},
 		{"allowAnonymous=true,podMonitor.enabled=true", "<nil>"},
 		{allFeatures + ",access.users.weir-metrics.secretName=s", "must not list the PodMonitor's user"},
 		{ownACLs, "the Jobs read the pods' metrics"},
+		{listener + "SASL_SSL", "the Jobs read the pods' metrics"},
+		{listener + `SASL_SSL,config.listeners=A://:9092\,PLAINTEXT://:9096,allowAnonymous=true`, "<nil>"},
 		{ownACLs + "hooks.enabled=false", "<nil>"},
 	} {
 		_, err := local.try("helm", "template", source(t, "packaging/helm/weir"), "--set", c.values)

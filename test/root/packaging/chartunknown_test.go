@@ -51,7 +51,8 @@ func TestChartRefusesOnlySecurityThatIsMissing(t *testing.T) {
 	needsSandbox(t)
 	const (
 		warning = "# Warning: the value"
-		mapped  = `config.listeners=A://:9092,config.listener\.security\.protocol\.map=CONTROLLER:SSL\,A:`
+		mapped  = `hooks.enabled=false,config.listeners=A://:9092,` +
+			`config.listener\.security\.protocol\.map=CONTROLLER:SSL\,A:`
 		fromEnv = "extraEnv[0].name=KAFKA_LISTENERS,extraEnv[0].value=SSL://:9092,"
 	)
 	for _, c := range []struct{ values, want string }{

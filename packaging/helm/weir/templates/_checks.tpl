@@ -23,7 +23,7 @@
   (list "access.users must not list the administrator, whose password is in auth.adminSecretName" (hasKey ($access.users | default dict) (include "weir.adminName" .)) false)
   (list "access.users must not list the PodMonitor's user, whose password is in podMonitor.secretName" (hasKey ($access.users | default dict) (include "weir.metricsUser" .)) false)
   (list "with auth, podMonitor needs podMonitor.secretName, because metrics that name topics and groups need a login" (and (.Values.podMonitor).enabled $auth.adminSecretName $metricsLogin) (.Values.podMonitor).secretName)
-  (list "with an authorizer, the Jobs read the pods' metrics with the certificate in tls.secretName; without it, set hooks.enabled=false, or open the metrics with weir.metrics.anonymous.enable=true in config" (and (include "weir.runsJobs" .) $metricsLogin) (.Values.tls).secretName)
+  (list "with an authorizer, or logins on all listeners, the Jobs read the pods' metrics with the certificate in tls.secretName; without it, set hooks.enabled=false, or open the metrics with weir.metrics.anonymous.enable=true in config" (and (include "weir.runsJobs" .) $metricsLogin) (.Values.tls).secretName)
   (list "external.sourceRanges needs external.type=LoadBalancer" (and $external.type $external.sourceRanges) $balanced)
   (list "each load balancer needs a name: set external.host, such as kafka-{n}.example.com" $balanced (contains "{n}" ($external.host | default "")))
   (list "external needs auth.adminSecretName, or external.allowAnonymous to give everyone full access" $external.type (or $auth.adminSecretName $external.allowAnonymous))

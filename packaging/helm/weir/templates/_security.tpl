@@ -80,15 +80,23 @@
 {{- end }}
 {{- $listeners := without (regexFindAll "[\\w-]+://" (upper $settings.listeners) -1) "CONTROLLER://" }}
 {{- $internal := print (get $settings "inter.broker.listener.name" | upper) "://" }}
-{{- range without $listeners $internal | default $listeners }}
+{{- $forClients := without $listeners $internal | default $listeners }}
+{{- $open := false }}
+{{- range $listeners }}
   {{- $name := trimSuffix "://" . }}
   {{- $protocol := get $protocols $name | default $name }}
   {{- $clientAuth := get $settings (printf "listener.name.%s.ssl.client.auth" (lower $name)) }}
   {{- if eq $protocol "SSL" }}
     {{- $clientAuth = $clientAuth | default (get $settings "ssl.client.auth") }}
   {{- end }}
-  {{- if hasPrefix "SASL" $protocol }} login{{ else if or (ne $protocol "SSL") (ne $clientAuth "required") }} anonymous{{ end }}
-  {{- if hasSuffix "SSL" $protocol }} tls{{ if eq $clientAuth "required" }} mtls login{{ end }}{{ end }}
+  {{- $login := or (hasPrefix "SASL" $protocol) (and (eq $protocol "SSL") (eq $clientAuth "required")) }}
+  {{- $open = or $open (not $login) }}
+  {{- if has . $forClients }}
+    {{- if $login }} login{{ else }} anonymous{{ end }}
+    {{- if hasSuffix "SSL" $protocol }} tls{{ if eq $clientAuth "required" }} mtls{{ end }}{{ end }}
+  {{- end }}
 {{- end }}
-{{- if get $settings "authorizer.class.name" }} acl{{ if ne (get $settings "weir.metrics.anonymous.enable" | lower) "true" }} metrics-login{{ end }}{{ end }}
+{{- $acl := get $settings "authorizer.class.name" }}
+{{- if $acl }} acl{{ end }}
+{{- if and (or $acl (not $open)) (ne (get $settings "weir.metrics.anonymous.enable" | lower) "true") }} metrics-login{{ end }}
 {{- end -}}
