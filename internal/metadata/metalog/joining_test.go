@@ -120,9 +120,34 @@ func TestSoleVoterWithoutItsStateSaysWhyItWaits(t *testing.T) {
 		if want := o.Seeds > 0; isWarned != want || l.AwaitsLeader() != want || leads == want {
 			t.Errorf("with %d bootstrap servers its leader is %v, and it has logged:\n%s", o.Seeds, l.Leader(), text)
 		}
+		// A voter whose hint says that it was alone refuses to start after a loss, instead of fetching.
+		m.hint.End = kraft.Position{Offset: l.LogEnd(), Epoch: l.core.State().Epoch}
+		l.saveHint()
+		if hint := mustReadHint(t, l); hint.Alone != leads {
+			t.Errorf("with %d bootstrap servers its hint is %+v", o.Seeds, hint)
+		}
 		q.stop(1)
 		if err := o.FS.Remove(l.statePath()); err != nil && o.Seeds == 0 {
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestWaitingVoterIsQuietForThreeElectionTimeouts(t *testing.T) {
+	q := newQuorum(t, 3)
+	q.stop(3)
+	m := q.nodes[1]
+	text := m.recordLog()
+	q.run(2900)
+	if text.Len() > 0 {
+		t.Errorf("within three election timeouts it has logged:\n%s", text)
+	}
+	q.run(200)
+	if !strings.Contains(text.String(), "voters=[3]") {
+		t.Errorf("after three election timeouts it has logged:\n%s", text)
+	}
+	m.Awaited()[0] = 9
+	if got := m.Awaited(); !slices.Equal(got, []int32{3}) {
+		t.Errorf("a caller has changed the awaited voters to %v", got)
 	}
 }
