@@ -20,6 +20,8 @@ type recoveryEnv struct {
 	held   []Probe
 	starts int
 	warned string // about probes
+
+	witnessed int // elections that are said to lose no committed record
 }
 
 func newRecoveryEnv(t *testing.T, clusterArgs string) *recoveryEnv {
@@ -60,6 +62,7 @@ func (e *recoveryEnv) respond(p Probe, r logend.Report) {
 	}
 	res := e.core.Probed(e.step(), p, reports)
 	e.warned += strings.Join(res.Warnings, "\n")
+	e.witnessed += len(res.Witnessed)
 	e.apply(res)
 }
 
@@ -75,6 +78,7 @@ func (e *recoveryEnv) expect(ms int64, leader int32) {
 			}
 		}
 		res := e.core.Tick(e.step())
+		e.witnessed += len(res.Witnessed)
 		e.apply(res)
 		for _, p := range res.Probes {
 			if r, ok := e.logs[p.Broker.ID]; ok {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/protocol/logend"
+	"weir/internal/protocol/records"
 )
 
 // startFlushed brings up brokers that had flushed every record.
@@ -15,6 +16,12 @@ func (e *recoveryEnv) startFlushed(ids ...int32) {
 		e.starts++
 		e.do(fmt.Sprintf("register %d incarnation=%d flushed", id, e.starts), fmt.Sprintf("heartbeat brokers=%d", id))
 	}
+}
+
+func (e *recoveryEnv) setELR(level int16) {
+	r := records.NewFeatureLevelRecord()
+	r.Name, r.FeatureLevel = "eligible.leader.replicas.version", level
+	e.apply(Result{Records: []records.Versioned{{Record: &r}}})
 }
 
 func setMinISR(n int) string { return fmt.Sprintf("alter topic name=t\nset min.insync.replicas=%d", n) }
@@ -123,4 +130,110 @@ func TestWitnessCountsOnlyForTheTopicsThatItHadFlushed(t *testing.T) {
 			e.expect(longMs, leader)
 		})
 	}
+}
+
+func TestElectionIsWitnessedOnlyWithTheReportOfAWitness(t *testing.T) {
+	// Broker 1 has the best log. It leaves first, so the others could commit without it.
+	for name, c := range map[string]struct {
+		features string
+		outage   func(e *recoveryEnv)
+		want     int
+	}{
+		"nobody flushed": {outage: func(e *recoveryEnv) { e.start(2, 3) }},
+		"witness":        {outage: func(e *recoveryEnv) { e.startFlushed(2); e.start(3) }, want: 1},
+		"last leader":    {outage: func(e *recoveryEnv) { e.start(2); e.startFlushed(3) }, want: 1},
+		"no ELR":         {outage: func(e *recoveryEnv) { e.startFlushed(2, 3) }, features: "no-elr"},
+		"empty witness":  {outage: func(e *recoveryEnv) { e.holds(2, -1, 0); e.startFlushed(2); e.start(3) }},
+		"ELR on later": {outage: func(e *recoveryEnv) {
+			e.setELR(0)
+			e.startFlushed(2)
+			e.setELR(1)
+			e.start(3)
+		}},
+		"ELR off later": {outage: func(e *recoveryEnv) { e.startFlushed(2); e.setELR(0); e.start(3) }},
+		"silent witness": {outage: func(e *recoveryEnv) {
+			delete(e.logs, 2)
+			e.startFlushed(2)
+			e.start(3)
+			e.do(allowUnclean)
+		}},
+		"witness is down again": {outage: func(e *recoveryEnv) {
+			e.startFlushed(2)
+			e.do("dead brokers=2", allowUnclean)
+			e.start(3)
+		}},
+		"witness has crashed again": {outage: func(e *recoveryEnv) {
+			e.startFlushed(2)
+			e.do("dead brokers=2")
+			e.start(2, 3)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newRecoveryEnv(t, c.features)
+			e.do(createThree, setMinISR(2), "dead brokers=1", "dead brokers=2", "dead brokers=3")
+			e.holds(1, 0, 20)
+			e.holds(2, 0, 10)
+			e.holds(3, 0, 10)
+			e.startFlushed(1)
+			c.outage(e)
+			e.expect(longMs, 1)
+			if e.witnessed != c.want {
+				t.Errorf("%d elections are witnessed, want %d", e.witnessed, c.want)
+			}
+		})
+	}
+}
+
+// A leader with two old replicas commits with two copies, whatever the minimum is for the new ones.
+func TestReplicaIsNoWitnessIfAJoiningOneCanCommitInItsPlace(t *testing.T) {
+	for isr, want := range map[string]int{"(1,2)": 1, "(1,2,3)": 0} {
+		t.Run(isr, func(t *testing.T) {
+			e := newRecoveryEnv(t, "")
+			e.start(4)
+			e.do("create t assign0=(1,2)", setMinISR(3), "reassign t-0 to=(1,2,3,4)", "isr t-0 isr="+isr)
+			e.do("dead brokers=2")
+			e.startFlushed(2)
+			e.do("dead brokers=3", "dead brokers=1")
+			for id := int32(1); id <= 4; id++ {
+				e.holds(id, 0, int64(10-id))
+			}
+			e.start(1, 3)
+			e.expect(longMs, 1)
+			if e.witnessed != want {
+				t.Errorf("%d elections are witnessed, want %d", e.witnessed, want)
+			}
+		})
+	}
+}
+
+func TestMemberOfTheISRIsAWitnessOnlyIfTheOthersCannotCommit(t *testing.T) {
+	for minimum, want := range map[int]int{2: 0, 3: 1} {
+		e := newRecoveryEnv(t, "")
+		e.do(createThree, setMinISR(minimum))
+		e.nowMs += e.o.SessionTimeoutMs + 1 // the broker returns before a tick has removed it from the ISR
+		e.startFlushed(1)
+		e.do("dead brokers=2", "dead brokers=3")
+		for id := int32(1); id <= 3; id++ {
+			e.holds(id, 0, int64(10+id))
+		}
+		e.start(2, 3)
+		e.expect(longMs, 3)
+		if e.witnessed != want {
+			t.Errorf("with a minimum of %d, %d elections are witnessed", minimum, e.witnessed)
+		}
+	}
+}
+
+func TestWitnessDoesNotPassOverAStartingBroker(t *testing.T) {
+	e := newRecoveryEnv(t, "")
+	e.do(createThree, setMinISR(2), killAll)
+	e.holds(1, 0, 10)
+	e.holds(2, 0, 10)
+	e.holds(3, 0, 20)
+	e.startFlushed(1, 2)
+	e.expect(e.o.SessionTimeoutMs-1, -1)
+	e.do("register 3 incarnation=100")
+	e.expect(recoveryCheckMs, -1)
+	e.do("heartbeat brokers=3")
+	e.expect(recoveryCheckMs, 3)
 }

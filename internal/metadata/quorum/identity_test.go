@@ -138,3 +138,32 @@ func TestReasonsForNoLeaderFollowTheLatestVoteResponse(t *testing.T) {
 		}
 	})
 }
+
+func TestReasonForNoLeaderNamesTheAwaitedVoters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newNet(t)
+		all := w.startAll(2)
+		explain := func() string {
+			tr := all[0].tr
+			tr.mu.Lock()
+			defer tr.mu.Unlock()
+			return tr.explainLocked()
+		}
+		invalidVoterKey := kraft.VoteResponse{Head: kraft.Head{Code: kraft.InvalidVoterKey}}
+		time.Sleep(time.Second) // synctest's clock
+		all[0].tr.noteVoteResponse(kraft.Replica{ID: 3}, invalidVoterKey)
+		if hint := explain(); !strings.Contains(hint, "waits for the voters [3]") {
+			t.Errorf("with a static voter down, the hint is %q", hint)
+		}
+		all = append(all, w.start(3, cluster, newDisk(t)))
+		leader(t, all...)
+		all[0].tr.noteVoteResponse(kraft.Replica{ID: 9, Dir: uuid.UUID{9}}, invalidVoterKey)
+		time.Sleep(5 * time.Second) // synctest's clock
+		if hint := explain(); !strings.HasPrefix(hint, "start the voters that are down") {
+			t.Errorf("after an election, the hint is %q", hint)
+		}
+		for _, m := range all {
+			w.stop(m)
+		}
+	})
+}

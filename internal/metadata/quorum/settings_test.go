@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/balance"
+	"weir/internal/metadata/controller"
 	"weir/internal/metadata/metalog"
 )
 
@@ -34,6 +36,32 @@ func TestBalancerRecordsAreNotReportedAsMistypedKeys(t *testing.T) {
 	for _, e := range append(balance.Journal{}.Claim(balance.Controller, []int32{1}), stall.Record()) {
 		if why := config.NotTaken(e.Key); why != "" {
 			t.Errorf("%s: %s", e.Key, why)
+		}
+	}
+}
+
+func TestControllerChoosesOnlyTheDefaultsThatItsFileLeavesOpen(t *testing.T) {
+	type defaults struct {
+		partitions int32
+		factor     int16
+		minimum    string
+		grows      bool
+	}
+	for line, want := range map[string]defaults{
+		"":                                      {1, 0, meaning.BuiltInMinISR, true},
+		"num.partitions=4":                      {4, 0, meaning.BuiltInMinISR, true},
+		"default.replication.factor=1":          {1, 1, meaning.BuiltInMinISR, true},
+		"min.insync.replicas=1":                 {1, 0, "", true},
+		"weir.internal.topics.auto.raise=false": {1, 0, meaning.BuiltInMinISR, false},
+	} {
+		const node = "process.roles=controller\nnode.id=1\ncontroller.listener.names=C\n"
+		s, _, err := config.Load("server.properties", []byte(node+line), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := WithCoreSettings(controller.Options{}, s)
+		if got := (defaults{o.DefaultPartitions, o.DefaultReplicationFactor, o.BootstrapMinISR, o.Grow}); got != want {
+			t.Errorf("%q: got %+v, want %+v", line, got, want)
 		}
 	}
 }

@@ -16,6 +16,9 @@ import (
 	"weir/internal/protocol/wire"
 )
 
+// staysSilent is in place of a code for a voter that does not respond.
+const staysSilent = -2
+
 // newOldVoter serves the versions of Apache Kafka 3.9, and responds to a fetch with this code, leader and epoch.
 func newOldVoter(t *testing.T, code int16, leader kraft.LeaderAndEpoch) peertest.Host {
 	t.Helper()
@@ -27,6 +30,9 @@ func newOldVoter(t *testing.T, code int16, leader kraft.LeaderAndEpoch) peertest
 			if epoch := q.Topics[0].Partitions[0].CurrentLeaderEpoch; q.ReplicaState.ID != kraft.None || epoch != 0 {
 				t.Errorf("the fetch is from node %d in epoch %d", q.ReplicaState.ID, epoch)
 			}
+			if code == staysSilent {
+				return nil
+			}
 			p := kmsg.NewFetchResponseTopicPartition()
 			p.ErrorCode = code
 			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = leader.ID, leader.Epoch
@@ -34,6 +40,7 @@ func newOldVoter(t *testing.T, code int16, leader kraft.LeaderAndEpoch) peertest
 			res.Topics = []kmsg.FetchResponseTopic{
 				{TopicID: q.Topics[0].TopicID, Partitions: []kmsg.FetchResponseTopicPartition{p}},
 			}
+			res.Brokers = []kmsg.FetchResponseBroker{{NodeID: 3, Host: "leader", Port: 9093}}
 			return wire.AppendResponse(nil, h, res)
 		}
 		t.Errorf("the voter has received a %T", req)
@@ -54,6 +61,8 @@ func TestFetchReplacesThePreVoteOfAnOldVoter(t *testing.T) {
 		"same epoch":    {code: fenced, told: kraft.LeaderAndEpoch{ID: 3, Epoch: 5}, want: own},
 		"earlier epoch": {code: fenced, told: kraft.LeaderAndEpoch{ID: 3, Epoch: 4}, want: own},
 		"new voter":     {code: kerr.NotLeaderForPartition.Code, told: kraft.LeaderAndEpoch{ID: kraft.None}, want: own},
+		"no error":      {told: later, wantError: true},
+		"no response":   {code: staysSilent, wantError: true},
 		"other error":   {code: kerr.InvalidRequest.Code, told: later, wantError: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -69,13 +78,18 @@ func TestFetchReplacesThePreVoteOfAnOldVoter(t *testing.T) {
 				})
 				defer voter.Close()
 				preVote := kraft.VoteRequest{Epoch: own.Epoch, Candidate: kraft.Replica{ID: 1}, PreVote: true}
-				got, _, err := tr.exchange(t.Context(), voter, preVote)
+				ctx, cancel := clock.WithTimeout(t.Context(), tr.o.Clock, tr.o.RequestTimeout)
+				defer cancel()
+				got, nodes, err := tr.exchange(ctx, voter, preVote)
 				var want kraft.ResponseBody
 				if !c.wantError {
 					want = kraft.VoteResponse{Head: kraft.Head{Code: kraft.UnsupportedVersion, Leader: c.want}}
 				}
 				if got != want || (err != nil) != c.wantError {
 					t.Errorf("got %+v and the error %v, want %+v", got, err, want)
+				}
+				if err == nil && (len(nodes) != 1 || nodes[0].Host != "leader") {
+					t.Errorf("it learns the addresses %+v", nodes)
 				}
 			})
 		})
