@@ -85,3 +85,39 @@ func TestFormerSettingsEndWithTheirTimeOrTheSpace(t *testing.T) {
 		})
 	}
 }
+
+func TestShortDiskEndsOnlyWhatItsBrokerInherits(t *testing.T) {
+	cluster := image.Resource{Type: image.ResourceBroker}
+	keyOf := func(owner string) string {
+		return policy.Former{Owner: owner, Setting: "log.retention.ms", UntilMs: 1}.Key()
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c := new(listingController)
+		r := New(Options{
+			NodeID: 1, Controller: c, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+			DeletionTime:    func() time.Time { return time.UnixMilli(0) },
+			ListShortTopics: func() []string { return []string{"a"} }, ExpiryInterval: time.Second,
+		})
+		go r.RunExpiry(t.Context())
+		img := image.New()
+		apply := func(change records.Versioned) {
+			d := image.NewDelta(img)
+			if err := d.Replay(change); err != nil {
+				t.Fatal(err)
+			}
+			img = d.Image()
+			r.Apply(img, d)
+			time.Sleep(3 * time.Second)
+		}
+		apply(records.Versioned{Record: &records.TopicRecord{Name: "a", TopicID: uuid.UUID{1}}})
+		for _, owner := range []string{"broker.1", "broker.2", "cluster"} { // the expiry rests between them
+			apply(image.ConfigRecord(cluster, keyOf(owner), new("-1")))
+			apply(image.ConfigRecord(cluster, keyOf(owner), nil))
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if want := []string{keyOf("broker.1"), keyOf("cluster")}; !slices.Equal(c.removed, want) {
+			t.Errorf("removed %q, want %q", c.removed, want)
+		}
+	})
+}

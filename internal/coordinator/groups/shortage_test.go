@@ -175,3 +175,54 @@ func TestThrowAwayGroupsAreNeverRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestShortageBeginsAboveEightyPercentAndEndsAtSeventy(t *testing.T) {
+	for _, x := range []struct {
+		before, after int64 // percent of the limit
+		expires       bool
+	}{{78, 78, false}, {82, 72, true}, {82, 68, false}} {
+		inKeeper(t, "", func(k keeper) {
+			k.storeGroups("overdue", 0, 8*day)
+			k.lead(1)
+			pass(time.Second)
+			k.pool.Add(testLimit*x.before/100 - k.pool.Used())
+			k.mustCreate("new")
+			pass(time.Second)
+			k.pool.Add(testLimit*x.after/100 - k.pool.Used())
+			pass(time.Minute)
+			k.wantKept(!x.expires, "overdue")
+		})
+	}
+}
+
+func TestMaximumAgeIsHalvedEachSecond(t *testing.T) {
+	inKeeper(t, "", func(k keeper) {
+		var names []string
+		for weeks := time.Duration(256); weeks > 0; weeks /= 2 {
+			names = append(names, fmt.Sprintf("%d weeks ", weeks))
+			k.storeGroups(names[len(names)-1], 0, weeks*7*day)
+		}
+		k.pool.Add(testLimit / 100 * 85)
+		k.lead(1)
+		k.mustCreate("new")
+		pass(time.Second / 2)
+		for i := range names {
+			k.wantKept(false, names[i])
+			k.wantKept(true, names[i+1:]...)
+			k.mustCreate(fmt.Sprint("new", i)) // it must not begin the shortage again
+			pass(time.Second)
+		}
+	})
+}
+
+func TestCommitThatNeedsNoMemoryBeginsNoShortage(t *testing.T) {
+	inKeeper(t, "", func(k keeper) {
+		k.storeGroups("overdue", 0, 8*day)
+		k.lead(1)
+		k.mustCreate("running")
+		k.pool.Add(testLimit / 100 * 85)
+		k.mustCreate("running")
+		pass(time.Minute)
+		k.wantKept(true, "overdue")
+	})
+}

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/limit"
 	"weir/internal/coordinator/sharestate"
+	"weir/internal/protocol/records"
 )
 
 func (r *rig) deleteOffset(partition int32) {
@@ -77,6 +78,12 @@ func TestStoppedGroupTakesNoScarceMemory(t *testing.T) {
 			a.wantOffset(2, 0)
 			pass(time.Minute)
 			a.wantOffsets(2, 7, -1, 0)
+		}),
+		"its last position is deleted": whileScarce(func(a *application, pool *limit.Pool) {
+			a.deleteOffset(0)
+			pool.Add(-testLimit / 2)
+			pass(time.Minute)
+			a.wantOffsets(0, -1, -1, -1)
 		}),
 		"its offset is deleted": whileScarce(func(a *application, pool *limit.Pool) {
 			a.deleteOffset(2)
@@ -155,5 +162,34 @@ func TestStartExpiresWithTheLatestCommitOfAnApplicationThatAssignsItself(t *test
 		a.wantOffsets(2, 7, -1, 0)
 		pass(time.Hour)
 		a.wantOffsets(0, -1, -1, -1)
+	})
+}
+
+func TestStartThatIsNotStoredYetCountsAsAPartitionOfTheApplication(t *testing.T) {
+	inApplication(t, classicProtocol, func(a *application) {
+		c := &client{app: a, epoch: -1, conn: newFakeConn()}
+		c.commit(7, 8)
+		pool := limit.NewPool(nil, limit.Spec{Max: testLimit})
+		pool.Add(testLimit / 100 * 85)
+		a.groups.o.Pool = pool
+		a.grow()
+		a.grow()
+		a.wantOffsets(2, 7, 8, 0, 0)
+	})
+}
+
+func TestStoppedShareGroupGetsNoStartInATopicThatItNeverRead(t *testing.T) {
+	inRig(t, func(r *rig) {
+		state := r.shareGroups()
+		r.publishEpoch(r.epoch)
+		r.publish(&records.TopicRecord{Name: "u", TopicID: firstID}, ledPartition(firstID, 0))
+		r.wantShareBeat("a", 0, 0, nil)
+		r.wantInitialization(state, 0, sharestate.Unset, sharestate.Unset).end(nil)
+		r.wantShareBeat("a", -1, 0, nil)
+		r.publish(ledPartition(firstID, 1))
+		pass(time.Minute)
+		unanswered(r, "a call for the other topic", state)
+		r.grow()
+		r.wantInitialization(state, 2, 0).end(nil)
 	})
 }

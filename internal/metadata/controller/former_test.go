@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/config"
 	"weir/internal/metadata/hold"
 	"weir/internal/metadata/image"
@@ -115,6 +117,43 @@ func TestRemovedSettingsKeepRecords(t *testing.T) {
 			compact + "own cleanup.policy; own retention.ms=5; " + compact + "own cleanup.policy", stopped},
 		{"purge under the cluster's former policy",
 			"@ log.cleanup.policy=compact; @ log.cleanup.policy; own retention.ms=5", ""},
+		{"purge under a broker's former policy",
+			"@2 log.cleanup.policy=compact; @2 log.cleanup.policy; own retention.ms=5", ""},
+		{"a limit that was lowered under another former setting",
+			"own retention.bytes=9; own retention.bytes; own retention.ms=5; " +
+				"@ log.cleanup.policy=compact; @ log.cleanup.policy",
+			"cleanup.policy= | weir cluster set log.cleanup.policy=compact --yes"},
+		{"a lower limit beside the cluster's former policy replaces the topic's",
+			"@ log.cleanup.policy=compact; @ log.cleanup.policy; " + compact + "own cleanup.policy retention.ms=5",
+			stopped},
+		{"a lowered default is no purge", compact + "own cleanup.policy; @ log.retention.ms=5", stopped},
+		{"a limit below the cluster's",
+			"@ log.retention.ms=-1; " + compact + "own cleanup.policy; own retention.ms=999999999999", ""},
+		{"a limit above the cluster's",
+			"@ log.retention.ms=5; " + compact + "own cleanup.policy; own retention.ms=6", stopped},
+		{"a lowered limit adds no deletion to a default that compacts",
+			"@ log.cleanup.policy=compact; own cleanup.policy=delete; own cleanup.policy; own retention.ms=5",
+			"cleanup.policy= | weir topic set own cleanup.policy=delete --yes"},
+		{"a purge that is undone", compact + "own cleanup.policy; own retention.ms=5; own retention.ms=6", stopped},
+		{"a purge outlasts other changes",
+			compact + "own cleanup.policy; own retention.ms=5; own retention.bytes=-1", ""},
+		{"a lowered limit of compaction", compact + "own cleanup.policy; own delete.retention.ms=5", stopped},
+		{"a purge by size leaves a former age",
+			"own cleanup.policy=compact retention.ms=-1; own cleanup.policy retention.ms; own retention.bytes=5",
+			"retention.ms=-1 | weir topic set own cleanup.policy=compact retention.ms=-1 --yes"},
+		{"the longest of two owners",
+			"@ log.retention.ms=-1; own retention.ms=999999999999; own retention.ms; @ log.retention.ms",
+			"retention.ms=-1 | weir topic set own retention.ms=999999999999 --yes"},
+		{"a short limit of the topic hides no longer one",
+			"own retention.ms=-1; @ log.retention.ms=5; own retention.ms; @ log.retention.ms", endless},
+		{"a broker's value does not end the topic's",
+			"own retention.ms=-1; own retention.ms; @2 log.retention.ms=5", endless},
+		{"nor does another broker's end the cluster's",
+			"@ log.retention.ms=-1; @ log.retention.ms; @3 log.retention.ms=5",
+			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
+		{"a broker whose id begins alike", "@22 log.retention.ms=-1; @22 log.retention.ms", ""},
+		{"a policy that is named twice", "own cleanup.policy=compact,compact; own cleanup.policy",
+			"cleanup.policy= | weir topic set own cleanup.policy=compact,compact --yes"},
 	} {
 		e := formerEnv{policyEnv: newPolicyEnv(t)}
 		for step := range strings.SplitSeq(x.steps, ";") {
@@ -177,10 +216,72 @@ func TestRemovedAndTinyLimitsAreLogged(t *testing.T) {
 		{"own retention.ms=30", "topic own: " + config.ExplainTinyLimit("retention.ms", "30")},
 		{"own retention.ms", "topic own no longer has retention.ms=30"},
 		{"own retention.ms segment.ms=5 retention.bytes=-1", ""},
+		{"own segment.ms retention.bytes=-1", ""},
+		{"@ log.retention.ms=-1", ""},
+		{"@ log.retention.ms", "the cluster no longer has log.retention.ms=-1"},
 		{"@2 log.retention.bytes=5", "broker 2: " + config.ExplainTinyLimit("log.retention.bytes", "5")},
 	} {
 		if got := e.apply(x[0]); got != x[1] {
 			t.Errorf("%s: got %q, want %q", x[0], got, x[1])
+		}
+	}
+}
+
+func TestEachRemovedLimitIsHeld(t *testing.T) {
+	for topicKey, brokerKey := range map[string]string{
+		"retention.ms": "log.retention.ms", "retention.bytes": "log.retention.bytes",
+		"delete.retention.ms":   "log.cleaner.delete.retention.ms",
+		"min.compaction.lag.ms": "log.cleaner.min.compaction.lag.ms",
+		"max.compaction.lag.ms": "log.cleaner.max.compaction.lag.ms",
+	} {
+		for _, key := range []string{"own " + topicKey, "@2 " + brokerKey} {
+			e := formerEnv{policyEnv: newPolicyEnv(t)}
+			e.apply("@ log.cleanup.policy=compact,delete " + brokerKey + "=5")
+			e.apply(key + "=9")
+			e.apply(key)
+			if got := e.describe("own"); !strings.HasPrefix(got, topicKey+"=9 | ") {
+				t.Errorf("without %s: got %q", key, got)
+			}
+		}
+	}
+}
+
+func TestOneRequestHoldsTheSettingsOfEachResource(t *testing.T) {
+	e := formerEnv{policyEnv: newPolicyEnv(t)}
+	e.apply("own retention.ms=7 retention.bytes=8")
+	e.apply("@2 log.retention.ms=9")
+	own, broker := image.Resource{Type: image.ResourceTopic, Name: "own"}, image.Resource{Type: image.ResourceBroker}
+	broker.Name = "2"
+	removals := []records.Versioned{
+		image.ConfigRecord(own, "retention.ms", nil), image.ConfigRecord(broker, "log.retention.ms", nil),
+		image.ConfigRecord(own, "retention.bytes", nil), image.ConfigRecord(own, "cleanup.policy", nil),
+	}
+	recs := e.core.WithFormerSettings(e.img, removals, 77)
+	e.commit(Result{Records: recs})
+	topic := "topic." + e.own.String()
+	want := []policy.Former{
+		{Owner: "broker.2", Setting: "log.retention.ms", Value: "9", UntilMs: 77},
+		{Owner: topic, Setting: "retention.bytes", Value: "8", UntilMs: 77},
+		{Owner: topic, Setting: "retention.ms", Value: "7", UntilMs: 77},
+	}
+	if got := slices.Collect(policy.AllFormer(e.img)); !slices.Equal(got, want) || len(recs) != 7 {
+		t.Errorf("%d records store %v, want %v", len(recs), got, want)
+	}
+}
+
+func TestOnlyRemovalsFromTopicsAndBrokersAreHeld(t *testing.T) {
+	e := formerEnv{policyEnv: newPolicyEnv(t)}
+	e.apply("own retention.ms=7")
+	e.apply("m retention.ms=7")
+	group := image.Resource{Type: int8(kmsg.ConfigResourceTypeGroupConfig), Name: "own"}
+	for _, r := range []records.Versioned{
+		image.ConfigRecord(image.Resource{Type: image.ResourceTopic, Name: "own"}, "retention.ms", new("8")),
+		image.ConfigRecord(image.Resource{Type: image.ResourceTopic, Name: "m"}, "retention.ms", nil),
+		image.ConfigRecord(group, "retention.ms", nil),
+		{Record: &records.RemoveTopicRecord{TopicID: e.own}},
+	} {
+		if recs := e.core.WithFormerSettings(e.img, []records.Versioned{r}, 1); len(recs) != 1 {
+			t.Errorf("%+v is followed by %+v", r.Record, recs[1].Record)
 		}
 	}
 }

@@ -3,6 +3,8 @@ package controller
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/protocol/uuid"
 )
 
@@ -34,5 +36,25 @@ func TestTieringPeriodChangesOnlyOnceTieringWasTurnedOff(t *testing.T) {
 	e.deleteTopic("own", "")
 	if !e.img.TieringPeriod(e.own).IsZero() {
 		t.Error("the period outlives its topic")
+	}
+}
+
+func TestRequestThatChangesNothingKeepsTheTieringPeriod(t *testing.T) {
+	e := newPolicyEnv(t)
+	e.change("own remote.storage.enable=true", "")
+	req := kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "own",
+	}}}
+	deletes := []kmsg.AlterConfigsRequestResourceConfig{{Name: "remote.log.delete.on.disable", Value: new("true")}}
+	for _, x := range []struct {
+		name                string
+		configs             []kmsg.AlterConfigsRequestResourceConfig
+		validateOnly, isNew bool
+	}{{"refused", nil, false, false}, {"validated", deletes, true, false}, {"applied", deletes, false, true}} {
+		req.Resources[0].Configs, req.ValidateOnly = x.configs, x.validateOnly
+		e.commit(e.core.AlterConfigs(e.step(), &req))
+		if period := e.img.TieringPeriod(e.own); period.IsZero() == x.isNew {
+			t.Errorf("after a request that is %s, the period is %v", x.name, period)
+		}
 	}
 }

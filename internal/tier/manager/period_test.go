@@ -1,15 +1,19 @@
 package manager
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
+	"weir/internal/base/notice"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/epoch"
 	"weir/internal/tier"
 	"weir/test/harness/testseed"
 )
@@ -107,6 +111,9 @@ func TestCopiesOfAnEarlierPeriodAreReplacedOnce(t *testing.T) {
 		if copies := r.Activity()["t"].Copies; copies != 5 {
 			r.Errorf("%d uploads", copies)
 		}
+		if r.noticed(notice.RemoteMetadataDamaged, "") || r.noticed(notice.RemoteSegmentDamaged, "") {
+			r.Errorf("damage is reported: %+v", r.notices.Notices())
+		}
 	})
 }
 
@@ -116,11 +123,7 @@ func TestFollowerDoesNotWaitForCopiesThatItsLeaderCannotMake(t *testing.T) {
 		r.follow(1)
 		old := r.missOffAndOn(1)
 		// The leader has only the segments from offset 1 on, and has uploaded the first of them again.
-		again := *old[1]
-		again.ID = tier.Period(r.img.TieringPeriod(topicID)).Stamp(uuid.UUID{7})
-		for _, again.State = range []tier.State{tier.CopyStarted, tier.CopyFinished} {
-			r.appendRecord(tier.AppendRecord(nil, &again))
-		}
+		r.copyAgain(old[1])
 		if r.dropLocal(); r.dropLocal() != 1 {
 			r.Errorf("the local log starts at %d", r.dropLocal())
 		}
@@ -128,5 +131,91 @@ func TestFollowerDoesNotWaitForCopiesThatItsLeaderCannotMake(t *testing.T) {
 		r.lead(2, 1)
 		r.pass(time.Hour)
 		r.wantNoGap() // the copy that was trusted has not replaced itself
+	})
+}
+
+// copyAgain records a copy of the current period that another leader has made, and whose objects the store lacks.
+func (r *rig) copyAgain(s *tier.Segment) {
+	again := *s
+	again.ID = tier.Period(r.img.TieringPeriod(topicID)).Stamp(uuid.UUID{7})
+	for _, again.State = range []tier.State{tier.CopyStarted, tier.CopyFinished} {
+		r.appendRecord(tier.AppendRecord(nil, &again))
+	}
+}
+
+func TestCopyThatWasConfirmedInAnEarlierPeriodIsNoLongerTrusted(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.fill(2)
+		confirm := func() int64 {
+			r.pass(time.Second)
+			return r.Confirm(topicID, 0, r.replica.Log().Prefix().Tiers().Epochs, 0, 2)
+		}
+		if confirm(); confirm() != 2 {
+			r.Fatal("the copies are not confirmed")
+		}
+		old := r.missOffAndOn(1)
+		if got := confirm(); got != 0 {
+			r.Errorf("the records below %d are confirmed", got)
+		}
+		r.lead(1, 1)
+		confirm()
+		confirm()
+		r.pass(time.Hour)
+		r.want(0, 1)
+		if view, _ := r.View(topicID, 0); view.Lookup(0, old[0].ID) != nil || view.Lookup(1, old[1].ID) != nil {
+			r.Error("an old copy was not replaced")
+		}
+	})
+}
+
+func TestOldCopyIsTrustedOnlyBelowTheLastCopyOfThePeriod(t *testing.T) {
+	run(t, "", func(r *rig) {
+		for range 3 {
+			r.produce()
+		}
+		r.fill(1)
+		r.follow(1)
+		last := *r.missOffAndOn(1)[0]
+		last.StartOffset, last.Epochs = 2, epoch.History{{StartOffset: 2}}
+		r.copyAgain(&last)
+		h := r.replica.Log().Prefix().Tiers().Epochs
+		for _, want := range []int64{0, 2} { // the first call only asks the store
+			r.pass(time.Second)
+			if got := r.Confirm(topicID, 0, h, 0, 4); got != want {
+				r.Errorf("the records below %d are confirmed, want %d", got, want)
+			}
+		}
+	})
+}
+
+func TestOldCopiesDoNotKeepNewOnesFromBeingChecked(t *testing.T) {
+	run(t, "local.retention.ms=1", func(r *rig) {
+		r.fill(checkBatch + 1)
+		r.missOffAndOn(1)
+		r.failStore(func(_ context.Context, op string) error {
+			if op == "delete" {
+				return errors.New("the store is busy")
+			}
+			return nil
+		})
+		r.lead(1, 1)
+		for range 3 {
+			r.dropLocal()
+		}
+		if local := r.dropLocal(); local != checkBatch+1 {
+			r.Errorf("the local log starts at %d", local)
+		}
+	})
+}
+
+func TestTrustedOldCopyDoesNotVouchForALostOne(t *testing.T) {
+	run(t, "local.retention.ms=1", func(r *rig) {
+		r.fill(3)
+		r.follow(1)
+		r.hide("00000000000000000001-")
+		r.copyAgain(r.missOffAndOn(1)[2])
+		if r.dropLocal(); r.dropLocal() != 1 {
+			r.Errorf("the local log starts at %d", r.dropLocal())
+		}
 	})
 }
