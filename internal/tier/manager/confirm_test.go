@@ -125,3 +125,18 @@ func TestSegmentsAreFoundInAnyMetadataPartition(t *testing.T) {
 		}
 	})
 }
+
+func TestCopyThatFitsOnlyInPartIsUploadedAgain(t *testing.T) {
+	run(t, "local.retention.ms=1", func(r *rig) {
+		r.produce()
+		r.fill(1)
+		r.follow(1)
+		_, err := r.replica.Log().Truncate(1) // as after an unclean election
+		r.check(err)
+		r.lead(2, 1)
+		r.fill(1)
+		if r.dropLocal(); r.dropLocal() != 2 {
+			r.Errorf("the local log starts at %d", r.dropLocal())
+		}
+	})
+}
