@@ -12,6 +12,12 @@ import (
 // kafkaSessionTimeout is how long Apache Kafka waits before it replaces a leader.
 const kafkaSessionTimeout = 9 * time.Second
 
+// saramaTimeout is how long Sarama waits for a response.
+const saramaTimeout = 30 * time.Second
+
+// partitionsPerProducer counts those of the plain and the compacted topic.
+const partitionsPerProducer = 3
+
 // yardstick is a system that the tested one is compared with.
 type yardstick int
 
@@ -79,15 +85,18 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name:    "Slower `acks=1` writes",
-		harm:    "A write with `acks=1` waits for its commit, and so for each replica in the ISR that is silent.",
-		bound:   "the length of the outage and 2 s more",
+		name: "Slower `acks=1` writes",
+		harm: "A write with `acks=1` waits for its commit, and so for each replica in the ISR that is silent. " +
+			"If that outlasts the client's timeout, its retry stores the write again.",
+		bound:   "the length of the outage and 2 s more; after a wait of 30 s, one repeat in each partition",
 		benefit: "No acknowledged record is lost.",
 		against: []yardstick{apacheKafka, lastRelease},
 		accepts: func(d day, c cell, r result) bool {
 			length := d.findOutage()
 			isPause := c.measure == longest && r.values[c] <= length.Seconds()+2
-			return c.client.hasAcksOne() && length > 0 && isPause
+			hasTimedOut := r.values[cell{c.client, longest}] >= saramaTimeout.Seconds()
+			isRetry := c.measure == repeats && hasTimedOut && r.values[c] <= partitionsPerProducer
+			return c.client.hasAcksOne() && length > 0 && (isPause || isRetry)
 		},
 	},
 	{

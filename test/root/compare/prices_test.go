@@ -100,6 +100,23 @@ func TestPricesHaveBounds(t *testing.T) {
 	}
 }
 
+func TestOnlyATimeoutExcusesARepeatOfAcksOne(t *testing.T) {
+	writer := client{gauge.Sarama, producer}
+	for _, test := range []struct {
+		pause, repeats float64
+		want           verdict
+	}{{45, 3, accepted}, {45, 4, worse}, {29, 1, worse}} {
+		c := cell{writer, repeats}
+		ours := makeRuns(c, test.repeats)
+		ours[0].values[cell{writer, longest}] = test.pause
+		j := judge{prices: acceptedPrices, runs: 1}
+		got := j.compareCell(day{{pause, onlyController, longOutage}}, c, ours, makeRuns(c, 0)).verdict
+		if got != test.want {
+			t.Errorf("%+v: got %q", test, got)
+		}
+	}
+}
+
 func TestPriceAgainstKafkaExcusesNoRegression(t *testing.T) {
 	d := day{{pause, leader, briefOutage}}
 	c := cell{client{gauge.Sarama, producer}, repeats}
