@@ -116,8 +116,11 @@ func TestSymlinkedPartitionKeepsItsCheckpoints(t *testing.T) {
 	noError(t, n.set.Close(1), os.Rename(target+".away", target))
 
 	start()
-	if l, _ := n.set.Log(p); l == nil || l.LogStart() != 2 {
-		t.Error("the linked log was not loaded with its log start offset")
+	if l, _ = n.set.Log(p); l == nil || l.LogStart() != 2 {
+		t.Fatal("the linked log was not loaded with its log start offset")
 	}
-	noError(t, n.set.Close(1))
+	if l.ChooseJournal() != nil {
+		t.Error("the linked log uses the journal of what may be another volume")
+	}
+	noError(t, n.set.Delete(p, false), n.set.Close(1))
 }

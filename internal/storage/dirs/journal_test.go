@@ -1,12 +1,20 @@
 package dirs
 
 import (
+	"context"
+	"errors"
+	"slices"
 	"syscall"
 	"testing"
+	"time"
 
+	"weir/internal/base/topicset"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/journal"
 )
 
 // A replica that moves away and back has the same name and topic id as before.
@@ -60,5 +68,222 @@ func TestPowerCutInATruncationKeepsTheJournaledRecordsBelowIt(t *testing.T) {
 			t.Errorf("a power cut at step %d of %d loses an acknowledged record", i, len(cuts))
 		}
 		noError(t, n.set.Crash())
+	}
+}
+
+const journalFiles = journal.FilePrefix + "*"
+
+// journaledNode has one record of t-0 in /a, which only the journal holds.
+func journaledNode(t *testing.T) (*node, *storage.Log, *Dir) {
+	n := newNode(t)
+	n.start()
+	log, d := n.create(tp("t", 0), idOfA)
+	n.append(log, "one")
+	noError(t, log.SyncRecords())
+	return n, log, d
+}
+
+func (n *node) powerOff() {
+	noError(n.t, n.set.Crash())
+	n.disk = n.disk.Crash(nil)
+	n.fs = errfs.Wrap(n.disk)
+}
+
+func TestJournalCheckpointStoresTheRecoveryPoints(t *testing.T) {
+	n, _, d := journaledNode(t)
+	if count, _ := d.SyncWaits(); count != 1 {
+		t.Errorf("%d waits are counted", count)
+	}
+	n.clock.Advance(time.Minute)
+	d.CheckpointJournal(t.Context())
+	n.powerOff()
+	if got := n.read("/a/" + checkpoint.RecoveryPointFile); got != "0\n1\nt 0 1\n" {
+		t.Errorf("the recovery points are %q", got)
+	}
+}
+
+func TestOnlyAFailedDiskInAJournalCheckpointTakesTheDirectoryOffline(t *testing.T) {
+	for name, c := range map[string]struct {
+		disturb     func(*node, *Dir, context.CancelFunc)
+		wantOffline bool
+	}{
+		"canceled": {func(_ *node, _ *Dir, cancel context.CancelFunc) { cancel() }, false},
+		"stopped":  {func(_ *node, d *Dir, _ context.CancelFunc) { d.stopJournal() }, false},
+		"full": {func(n *node, _ *Dir, _ context.CancelFunc) {
+			n.fs.Set(errfs.Rule{Op: errfs.Write, Err: syscall.ENOSPC})
+		}, false},
+		"failed": {func(n *node, _ *Dir, _ context.CancelFunc) {
+			n.fs.Set(errfs.Rule{Op: errfs.Sync, Path: "*.log", Err: syscall.EIO})
+		}, true},
+	} {
+		n, _, d := journaledNode(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		c.disturb(n, d, cancel)
+		n.clock.Advance(time.Minute)
+		d.CheckpointJournal(ctx)
+		cancel()
+		if err := n.set.Failure(d); (err != nil) != c.wantOffline {
+			t.Errorf("%s: the directory's failure is %v", name, err)
+		}
+		n.powerOff()
+		if log, _ := n.start().Log(tp("t", 0)); log == nil || log.LogEnd() != 1 {
+			t.Errorf("%s: the record is lost", name)
+		}
+	}
+}
+
+func TestDirectoryThatIsLetGoLeavesItsJournalAlone(t *testing.T) {
+	for name, letGo := range map[string]func(*node, *Dir){
+		"failed": func(n *node, d *Dir) { n.set.Fail(d, syscall.EIO) },
+		"killed": func(n *node, _ *Dir) { noError(t, n.set.Crash()) },
+		"not closed cleanly": func(n *node, _ *Dir) {
+			n.fs.Set(errfs.Rule{Op: errfs.Sync, Path: "*.log", Err: syscall.EIO})
+			if err := n.set.Close(1); !errors.Is(err, syscall.EIO) {
+				t.Errorf("the stop returns %v", err)
+			}
+		},
+	} {
+		n, _, d := journaledNode(t)
+		letGo(n, d)
+		n.fs.Set(errfs.Rule{Before: func() { t.Errorf("%s: a checkpoint uses the disk", name) }})
+		n.clock.Advance(time.Minute)
+		d.CheckpointJournal(t.Context())
+		n.fs.Set()
+		n.powerOff()
+		if log, _ := n.start().Log(tp("t", 0)); log == nil || log.LogEnd() != 1 {
+			t.Errorf("%s: the record is lost", name)
+		}
+	}
+}
+
+func TestStopIsCleanOnlyWithoutAJournal(t *testing.T) {
+	for _, refusal := range []error{nil, syscall.EIO} {
+		n, _, _ := journaledNode(t)
+		n.fs.Set(errfs.Rule{Op: errfs.Remove, Path: journalFiles, Err: refusal})
+		err := n.set.Close(1)
+		n.disk = n.disk.Crash(nil)
+		names := n.ls("/a")
+		isClean := slices.Contains(names, checkpoint.CleanShutdownFile)
+		if !errors.Is(err, refusal) || isClean != (refusal == nil) || isClean == slices.ContainsFunc(names, isJournal) {
+			t.Errorf("the stop returns %v, and leaves %v", err, names)
+		}
+	}
+}
+
+func TestDirectoryWhoseReplayFailsOpensNoLog(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	log, _ := n.create(tp("t", 0), idOfB)
+	n.append(log, "one")
+	noError(t, log.SyncRecords())
+	n.powerOff()
+	n.fs.Set(errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.EIO})
+	if log, _ := n.start().Log(tp("t", 0)); log != nil || len(n.set.Dirs()) != 1 {
+		t.Errorf("the log is open: %t; %d directories are online", log != nil, len(n.set.Dirs()))
+	}
+	if count, total := n.set.AllDirs()[1].SyncWaits(); count != 0 || total != 0 {
+		t.Errorf("the directory has had %d waits", count)
+	}
+	noError(t, n.set.Close(1))
+	n.fs.Set()
+	if log, _ := n.start().Log(tp("t", 0)); log == nil || log.LogEnd() != 1 {
+		t.Error("the record is lost")
+	}
+}
+
+func TestNameIsNotUsedAgainUntilItsCopiesAreVoid(t *testing.T) {
+	n, _, d := journaledNode(t)
+	noError(t, n.set.Delete(tp("t", 0), false))
+	n.fs.Set(errfs.Rule{Op: errfs.Write, Path: journalFiles, Err: syscall.ENOSPC})
+	if _, _, err := n.set.Create(tp("t", 0), uuid.UUID{15: 77}, idOfA, false); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("the creation returns %v", err)
+	}
+	d.SyncNames()
+	n.fs.Set()
+	d.SyncNames() // repeats what was refused
+	noError(t, n.set.Failure(d))
+	n.powerOff()
+	if log, _ := n.start().Log(tp("t", 0)); log != nil {
+		t.Error("the deleted log is back")
+	}
+}
+
+func TestFailedVoidTakesTheDirectoryOffline(t *testing.T) {
+	n, _, d := journaledNode(t)
+	noError(t, n.set.Delete(tp("t", 0), false))
+	n.fs.Set(errfs.Rule{Op: errfs.Write, Path: journalFiles, Err: syscall.EIO})
+	d.SyncNames()
+	if err := n.set.Failure(d); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the directory's failure is %v", err)
+	}
+}
+
+func TestFlushMarkNeedsAJournal(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault errfs.Rule
+		want  bool
+	}{
+		"no fault":       {want: true},
+		"no journal":     {fault: errfs.Rule{Op: errfs.Create, Path: "/a/" + journalFiles, Err: syscall.ENOSPC}},
+		"no mark":        {fault: errfs.Rule{Op: errfs.Create, Path: flushMarkFile + "*", Err: syscall.ENOSPC}},
+		"no synced name": {fault: errfs.Rule{Op: errfs.SyncDir, Path: "/a", Skip: 1, Err: syscall.EIO}},
+	} {
+		n := newNode(t)
+		d := n.start().Dirs()[0]
+		n.set.Dirs()[1].MarkFlushed(7) // creates the metadata log's folder
+		n.fs.Set(c.fault)
+		isMarked := d.MarkFlushed(7, topicset.AllExcept("a"), topicset.AllExcept("b"))
+		n.fs.Set()
+		n.powerOff()
+		topics := n.start().FlushedTopics(7, []uuid.UUID{idOfA})
+		if isMarked != c.want || c.want && topics.String() != "except:a,b" || !c.want && !topics.IsEmpty() {
+			t.Errorf("%s: marked: %t; the next start finds %v", name, isMarked, topics)
+		}
+		if n.set.WasFlushed(7, nil) || n.set.WasFlushed(7, []uuid.UUID{idOfB, newID}) {
+			t.Errorf("%s: directories that are not there have a mark", name)
+		}
+	}
+}
+
+// Only the journal knows that the log has synced this record.
+func TestLossBelowTheSyncedEndRevokesTheFlushMark(t *testing.T) {
+	for _, readError := range []error{nil, syscall.EMFILE} {
+		n, log, d := journaledNode(t)
+		d.MarkFlushed(7)
+		n.append(log, "two")
+		noError(t, log.SyncApart(2), d.journal.Load().Create())
+		n.powerOff()
+		n.shorten("/a/t-0/00000000000000000000.log", 0)
+		n.fs.Set(errfs.Rule{Op: errfs.Open, Path: flushMarkFile, Err: readError})
+		n.start()
+		n.fs.Set()
+		if n.set.WasFlushed(7, []uuid.UUID{idOfA}) {
+			t.Errorf("the directory vouches for a log that has lost a record (reading the mark: %v)", readError)
+		}
+	}
+}
+
+func TestReplayOnAFullDiskUsesTheReserve(t *testing.T) {
+	n := newSmallNode(t, 0)
+	noError(t, n.set.Crash())
+	n.volume.Capacity, n.reserve = 100<<20, 1<<20
+	n.boot(n.disk)
+	log, _ := n.create(tp("t", 0), uuid.Zero)
+	n.set.SyncNames()
+	noError(t, n.tryAppend(log, 1), log.Flush(-1), n.tryAppend(log, recordBytes), log.SyncRecords())
+	n.powerOff()
+	n.fill()
+	n.boot(n.disk)
+	if log, _ := n.set.Log(tp("t", 0)); log == nil || log.LogEnd() != 2 {
+		t.Errorf("the record is lost\n%s", &n.log)
+	}
+}
+
+func TestJournalDoesNotGrowIntoTheReserve(t *testing.T) {
+	n := newSmallNode(t, smallDisk/100)
+	for file, want := range map[string]bool{journal.FilePrefix + "0": false, flushMarkFile: true} {
+		if _, content := n.set.findClaims("/a/" + file); (content.Percent > 0) != want {
+			t.Errorf("%s may take %d%% of the reserve", file, content.Percent)
+		}
 	}
 }

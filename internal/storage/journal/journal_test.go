@@ -2,7 +2,11 @@ package journal
 
 import (
 	"crypto/rand"
+	"errors"
 	"log/slog"
+	"slices"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,7 +19,7 @@ import (
 // fakeLog gains one offset with each round. onRead runs inside that round.
 type fakeLog struct {
 	end, durable, flushed int64
-	onRead                func()
+	onRead, onFlush       func()
 }
 
 func (*fakeLog) Describe() (string, uuid.UUID, bool)      { return "t-0", uuid.UUID{1}, false }
@@ -33,6 +37,9 @@ func (l *fakeLog) ReadTail(t *Tail) bool {
 }
 
 func (l *fakeLog) Flush(end int64, _ bool) error {
+	if l.onFlush != nil {
+		l.onFlush()
+	}
 	l.flushed = max(l.flushed, end)
 	return nil
 }
@@ -111,4 +118,109 @@ func TestFileTakesNoRecordsWhileItIsBeingErased(t *testing.T) {
 	if log.flushed < log.durable {
 		t.Errorf("%d records count as durable, but only %d were synced", log.durable, log.flushed)
 	}
+}
+
+func TestCallersInLineShareOneRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := openJournal(t, clock.System{})
+		release := make(chan struct{})
+		go j.Sync([]Log{&fakeLog{onRead: func() { <-release }}})
+		synctest.Wait()
+		crowd := []*fakeLog{{}, {}, {}}
+		for _, log := range slices.Concat(crowd, crowd) {
+			go j.Sync([]Log{log})
+		}
+		synctest.Wait()
+		if crowd[0].end > 0 {
+			t.Error("two rounds run at once")
+		}
+		time.Sleep(time.Second)
+		close(release)
+		synctest.Wait()
+		for _, log := range crowd {
+			if log.end != 1 || log.durable != 1 {
+				t.Errorf("a log was read %d times, and is durable up to %d", log.end, log.durable)
+			}
+		}
+		if count, total := j.Waits(); count != 7 || total != 7*time.Second {
+			t.Errorf("%d callers have waited for %v", count, total)
+		}
+	})
+}
+
+func TestStopFreesThoseWhoWaitForAHungRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := openJournal(t, clock.System{})
+		release, results := make(chan struct{}), make(chan error, 2)
+		hung := &fakeLog{onRead: func() { <-release }}
+		go j.Sync([]Log{hung})
+		synctest.Wait()
+		go func() { results <- j.Void(hung, 1) }()
+		go func() { results <- j.Create() }()
+		synctest.Wait()
+		j.Stop()
+		for range 2 {
+			if err := <-results; !errors.Is(err, ErrStopped) {
+				t.Errorf("a waiting call returns %v", err)
+			}
+		}
+		close(release) // the round still has its files
+		synctest.Wait()
+		if j.w.active != nil {
+			t.Error("the files stay open")
+		}
+	})
+}
+
+func TestVoidAndRemoveWaitForARunningRound(t *testing.T) {
+	for name, call := range map[string]func(*Journal, Log) error{
+		"Void":   func(j *Journal, log Log) error { return j.Void(log, 1) },
+		"Remove": func(j *Journal, _ Log) error { return j.Remove() },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			j := openJournal(t, clock.System{})
+			release, result := make(chan struct{}), make(chan error, 1)
+			slow := &fakeLog{onRead: func() { <-release }}
+			go j.Sync([]Log{slow})
+			synctest.Wait()
+			go func() { result <- call(j, slow) }()
+			synctest.Wait()
+			if len(result) > 0 {
+				t.Errorf("%s returns while a round copies the log", name)
+			}
+			close(release)
+			check(t, <-result)
+		})
+	}
+}
+
+func TestOnlyAFewLogsSyncThemselvesAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := openJournal(t, clock.System{})
+		release, results := make(chan struct{}), make(chan error)
+		var begun atomic.Int64
+		for range 2 * MaxOwnSyncs {
+			go func() {
+				results <- j.SyncApart(func() error {
+					begun.Add(1)
+					<-release
+					return syscall.EIO
+				})
+			}()
+		}
+		synctest.Wait()
+		if begun.Load() != MaxOwnSyncs {
+			t.Errorf("%d syncs have begun", begun.Load())
+		}
+		j.Sync([]Log{new(fakeLog)}) // does not wait for them
+		close(release)
+		for range 2 * MaxOwnSyncs {
+			if err := <-results; !errors.Is(err, syscall.EIO) {
+				t.Errorf("a failed sync returns %v", err)
+			}
+		}
+		if count, _ := j.Waits(); count != 2*MaxOwnSyncs+1 {
+			t.Errorf("%d waits are counted", count)
+		}
+	})
 }
