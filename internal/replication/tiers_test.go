@@ -269,6 +269,21 @@ func TestFirstStartOnKafkasTieredLogIsClean(t *testing.T) {
 	}
 }
 
+func TestMovedLogStillWaitsForOldCopies(t *testing.T) {
+	e, r := tieredLeader(t)
+	r.uploadActive(t, e.get(t1, 0))
+	e.replay(topicSetting("a", "remote.storage.enable", "false"), topicSetting("a", "remote.log.delete.on.disable", "true"))
+	e.replay(topicSetting("a", "remote.storage.enable", "true"))
+	e.produce(e.get(t1, 0), "x")
+	e.noError(e.Move("a", 0, "/b"), e.move(t.Context(), checkpoint.TopicPartition{Topic: "a"}))
+	log := e.get(t1, 0).Log()
+	e.noError(log.Roll(), log.Flush(-1))
+	r.segments[2].EndOffset = 3 // the copy has one segment for both records
+	e.produce(e.get(t1, 0), "x")
+	e.Retain(start)
+	wantTiers(t, e.get(t1, 0), 2, 2, 5)
+}
+
 func TestLostSegmentOfATieredLogIsALossUnlessRemote(t *testing.T) {
 	for _, uploaded := range []bool{true, false} {
 		e, r := tieredLeader(t)

@@ -63,6 +63,7 @@ func (l *Log) inheritFrom(source *Log) (bool, error) {
 		return false, fmt.Errorf("%s: the copy ends at %d, its source at %d", l.name, end, source.draft.logEnd)
 	}
 	l.epochs.Replace(source.epochs.History())
+	l.prefix.oldCopies = source.prefix.oldCopies
 	producers := source.producers.state.Sorted()
 	// A suspended state ends at damage that the copy does not have.
 	if source.producers.state.Suspended() || bytes.Equal(producer.Encode(producers), producer.Encode(l.producers.state.Sorted())) {

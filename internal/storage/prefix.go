@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
@@ -32,8 +33,9 @@ type RemotePrefix struct {
 	awaitsStore atomic.Bool // local retention waits for Remote.Confirm
 
 	// Written under mu.
-	tiering atomic.Uint32 // see mode
-	remote  Remote        // nil on a node without tiered storage
+	tiering   atomic.Uint32 // see mode
+	remote    Remote        // nil on a node without tiered storage
+	oldCopies *oldCopies    // nil unless tiering has been turned off
 }
 
 // Remote knows the remote segments of all partitions. View, Wake and Confirm must not block, and may be called with a log's locks held.
@@ -49,6 +51,8 @@ type Remote interface {
 	ReadState(ctx context.Context, topicID uuid.UUID, partition int32, s RemoteSegment) (epochs, producers []byte, err error)
 	// ReadBatches passes the batches of a segment to visit, until that fails. It may block until ctx ends.
 	ReadBatches(ctx context.Context, topicID uuid.UUID, partition int32, s RemoteSegment, visit func(batch.Entry) error) error
+	// DeletionDelay is how long the record of a deletion that a leader has decided on may take to reach the metadata.
+	DeletionDelay() time.Duration
 }
 
 // RemoteView is an immutable set of the finished copies of one partition's segments.
@@ -142,6 +146,7 @@ func (rp *RemotePrefix) enableLocked(logStart int64) {
 		rp.auditor.noteEmptySegmentsLocked(v)
 	}
 	rp.auditor.forgetInferredLocked()
+	rp.noteOldCopiesLocked()
 	if logStart < v.localStart() {
 		rp.setModeLocked(unsettled)
 	} else {
@@ -154,6 +159,7 @@ func (rp *RemotePrefix) forgetLocked() (lost bool) {
 	// The controller lets tiering end only with that setting. It may have ended while this node was down.
 	if rp.Tiered() || rp.cfg.Load().RemoteDeleteOnDisable {
 		rp.auditor.forgetInferredLocked()
+		rp.oldCopies = &oldCopies{}
 	}
 	rp.producers.baseLost.Store(false) // there is no prefix for that snapshot to describe
 	return !rp.Tiered() && rp.auditor.findings().Has(audit.MissingPrefix)

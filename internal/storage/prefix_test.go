@@ -39,6 +39,8 @@ func (e *tieredEnv) View(uuid.UUID, int32) (RemoteView, bool) {
 
 func (e *tieredEnv) Wake(uuid.UUID, int32) { e.wakes++ }
 
+func (e *tieredEnv) DeletionDelay() time.Duration { return time.Minute }
+
 func (*tieredEnv) Confirm(_ uuid.UUID, _ int32, _ epoch.History, _, to int64) int64 { return to }
 
 func (e *tieredEnv) ReadState(_ context.Context, _ uuid.UUID, _ int32, s RemoteSegment) (epochs, producers []byte, err error) {

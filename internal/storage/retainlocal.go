@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/config"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/segment"
 )
 
@@ -117,12 +118,51 @@ func (rp *RemotePrefix) deletableBelow() int64 {
 
 func (rp *RemotePrefix) deletableBelowLocked() int64 {
 	v, remote := rp.view.Load(), rp.remoteViewLocked()
-	if remote == nil || rp.mode() != settled {
+	if remote == nil || rp.mode() != settled || rp.awaitsOldCopiesLocked(remote) {
 		return 0
 	}
 	// Below the recovery point the leader epochs and snapshots that replace the records are durable.
 	unindexed, _ := rp.health.producersSuspendedAt()
 	return min(remote.Covered(rp.epochs.History(), v.localStart()), v.hw, rp.flusher.recovery.Load(), unindexed)
+}
+
+// oldCopies is what a log knows after its topic gave up the remote segments (KIP-950). If tiering is turned on again, copies that
+// still look finished may be on their way out: the record of their deletion may be unwritten, or not read yet.
+type oldCopies struct {
+	ids   map[uuid.UUID]bool
+	until time.Time
+}
+
+// noteOldCopiesLocked notes the copies that are left from before tiering was turned off.
+func (rp *RemotePrefix) noteOldCopiesLocked() {
+	if rp.oldCopies == nil {
+		return
+	}
+	d := &oldCopies{ids: map[uuid.UUID]bool{}, until: rp.clock.Now().Add(rp.remote.DeletionDelay())}
+	if remote, loaded := rp.remote.View(rp.identity.topicID, rp.partition); loaded {
+		for _, s := range remote.Copies() {
+			d.ids[s.ID] = true
+		}
+	}
+	rp.oldCopies = d
+}
+
+// awaitsOldCopiesLocked reports whether any copy may still be deleted because tiering was off. That ends when those copies are gone,
+// or when the delay has passed and a newer copy shows that the view is not stuck in that time.
+func (rp *RemotePrefix) awaitsOldCopiesLocked(remote RemoteView) bool {
+	d := rp.oldCopies
+	if d == nil {
+		return false
+	}
+	var old, newer bool
+	for _, s := range remote.Copies() {
+		old, newer = old || d.ids[s.ID], newer || !d.ids[s.ID]
+	}
+	if old && (!newer || rp.clock.Now().Before(d.until)) {
+		return true
+	}
+	rp.oldCopies = nil
+	return false
 }
 
 // dropCopied removes those segments below an offset that have a remote copy. It leaves the log start and the leader epochs alone.

@@ -130,7 +130,7 @@ func (l *ledger) observe(n *node) {
 			l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
 		}
 		if l.remote != nil {
-			l.allowDropping(n, log)
+			l.allowDropping(n)
 		}
 	}
 	if w.side != nil {

@@ -23,6 +23,7 @@ import (
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/cleaner"
 	"weir/internal/storage/dirs"
+	"weir/internal/tier/logview"
 	"weir/internal/tier/manager"
 	"weir/internal/tier/reader"
 )
@@ -130,7 +131,9 @@ func (n *node) scaleReplication(o *replication.Options) {
 		o.Pace.Speedup, o.Pace.MoveChunk, o.Pace.MovePause = speedup, 150*(1+n.w.set.Window), 20*time.Millisecond // grows with the writes
 		o.Fetch.PartitionMax, o.Fetch.PartitionMaxGrows = oneOf[int32](n.w.random(), 400, 1<<20), false
 	}
-	if o.Remote != nil {
+	if remote, ok := o.Remote.(logview.Remote); ok {
+		remote.Delay = 800 * time.Millisecond
+		o.Remote = remote
 		o.Pace.MoveChunk = 900 // a move must be faster than the writes to the metadata topic, which reach 11 KB/s
 	}
 }

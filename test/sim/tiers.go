@@ -22,8 +22,6 @@ type remoteTier struct {
 	written map[epochOffset]batch.Batch
 	// neededBelow is the highest local start of an in-sync replica in the model's history.
 	neededBelow int64
-	// highestLocalStart is that of any replica.
-	highestLocalStart int64
 }
 
 // epochOffset identifies a record across all histories of a partition.
@@ -74,18 +72,20 @@ func (l *ledger) checkCovered() error {
 	return nil
 }
 
-// allowDropping lets the records that have left any disk go, while a node sees tiering turned off or has yet to learn
-// of that. The others must stay, although the deletion of their copies may be recorded only when tiering is on again.
-func (l *ledger) allowDropping(n *node, log *storage.Log) {
-	l.remote.highestLocalStart = max(l.remote.highestLocalStart, log.LocalStart())
-	own, committed := n.q.Images().Image(), l.w.check.meta.image
-	isOff := own.Configs(image.ResourceTopic, l.t.topic)[deleteOnDisableKey] == "true"
-	if !isOff && own.TieringPeriod(l.t.id.Topic) == committed.TieringPeriod(l.t.id.Topic) {
+// allowDropping lets all that was uploaded go while a node sees tiering turned off. That includes records which are still
+// local: the deletion of their copies may be recorded only when tiering is on again, and replicas have relied on them.
+func (l *ledger) allowDropping(n *node) {
+	isOff := func(img *image.Image) bool {
+		return img.Configs(image.ResourceTopic, l.t.topic)[deleteOnDisableKey] == "true"
+	}
+	// A node's replicas apply a committed change before its image shows it.
+	own := n.q.Images().Image()
+	isApplying := !n.q.Images().Current(own) && isOff(l.w.check.meta.image)
+	if !isOff(own) && !isApplying {
 		return
 	}
-	l.mayStart = max(l.mayStart, min(l.remote.highestLocalStart, l.end()))
 	for _, c := range l.remote.copies {
-		if c.batches != nil && l.w.set.Tier.SkipCopied { // a new follower may still rely on any copy
+		if c.batches != nil {
 			l.mayStart = max(l.mayStart, min(c.EndOffset+1, l.end()))
 		}
 	}

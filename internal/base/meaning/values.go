@@ -74,7 +74,6 @@ const (
 	RetentionFloorPrefix  = "weir.protection.floor."
 	CleanupDefaultsPrefix = "weir.protection.defaults."
 	FormerSettingPrefix   = "weir.protection.former."
-	TieringPeriodPrefix   = "weir.protection.tiering."
 	EmptyRegistry         = "weir.protection.registry.empty"
 )
 

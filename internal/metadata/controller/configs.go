@@ -78,7 +78,6 @@ func (c *Core) alterEach(s Step, named []image.Resource, validateOnly bool, alte
 		}
 		if refusals[i] == nil {
 			recs = append(recs, changed...)
-			recs = append(recs, beginTieringPeriod(s, res, changed)...)
 		}
 	}
 	recs = append(recs, clearELR(s.Image, recs)...)

@@ -374,9 +374,6 @@ func finishDeletion(img *image.Image, resp *kmsg.DeleteTopicsResponse) Result {
 		default:
 			recs = append(recs, records.Versioned{Record: &records.RemoveTopicRecord{TopicID: t.TopicID}})
 			recs = append(recs, mirrorRecords(set.DeleteTopic(t.TopicID))...)
-			if !img.TieringPeriod(t.TopicID).IsZero() {
-				recs = append(recs, protectionRecord(image.TieringPeriodKey(t.TopicID), nil))
-			}
 			for _, key := range img.HoldKeys(hold.TopicPrefix(t.TopicID)) {
 				recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, key, nil))
 			}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
@@ -31,7 +32,15 @@ type Remote struct {
 	Batches func(ctx context.Context, s *tier.Segment, visit func(batch.Entry) error) error
 	// ConfirmLoss fails if a segment that was not found may still exist, as on a volume that is not mounted.
 	ConfirmLoss func(ctx context.Context, s *tier.Segment) error
+	// Delay replaces defaultDelay in a simulation.
+	Delay time.Duration
 }
+
+// defaultDelay is far above the timeout of a write to the metadata topic.
+const defaultDelay = time.Minute
+
+// DeletionDelay implements storage.Remote.
+func (r Remote) DeletionDelay() time.Duration { return cmp.Or(r.Delay, defaultDelay) }
 
 // View implements storage.Remote.
 func (r Remote) View(topicID uuid.UUID, partition int32) (storage.RemoteView, bool) {

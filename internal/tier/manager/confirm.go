@@ -46,17 +46,9 @@ func (m *Manager) Confirm(topicID uuid.UUID, index int32, h epoch.History, from,
 	}
 	var unknown []*tier.Segment
 	c, end := &p.checks, from
-	period := tier.Period(m.mu.image.TieringPeriod(topicID))
-	lastStart := period.FindLastStart(p.view, h, from)
 	for s := range p.view.Spans(h, from) {
 		if s.StartOffset >= to || len(unknown) == checkBatch {
 			break
-		}
-		if !period.Includes(s.Segment) {
-			s.Last = min(s.Last, lastStart-1)
-		}
-		if s.Last < max(from, s.StartOffset) {
-			continue
 		}
 		if r := c.results[s.Segment]; !m.isRecent(r) {
 			unknown = append(unknown, s.Segment)
@@ -131,7 +123,7 @@ func (m *Manager) checkCopy(ctx context.Context, p *member, s *tier.Segment) err
 // forgetReturned reports whether the lost copy of an offset is back, as after a volume was mounted again.
 func (m *Manager) forgetReturned(j *job, s *snapshot, offset int64) bool {
 	x, ok := s.Remote.Find(s.Epochs, max(offset, s.Start))
-	if !ok || s.stored.Remote.Lookup(x.StartOffset, x.ID) != nil || !s.period.Includes(x.Segment) {
+	if !ok || s.stored.Remote.Lookup(x.StartOffset, x.ID) != nil {
 		return false
 	}
 	ctx, cancel := clock.WithTimeout(j.ctx, m.o.Clock, m.o.StoreTimeout)
@@ -150,19 +142,13 @@ func (p *member) lists(s *tier.Segment) bool {
 	return p.view != nil && p.view.Lookup(s.StartOffset, s.ID) == s
 }
 
-// applyChecks finds the copies of a snapshot that must be uploaded again, and those that have been. Those of earlier
-// periods count as lost.
+// applyChecks finds the copies of a snapshot that must be uploaded again, and those that have been.
 func (m *Manager) applyChecks(p *member, s *snapshot) {
 	var present []*tier.Segment
 	lost := map[*tier.Segment]bool{}
-	for _, x := range s.Remote.Segments() {
-		if x.State == tier.CopyFinished && !s.period.Includes(x) {
-			lost[x] = true
-		}
-	}
 	m.mu.Lock()
 	for x, r := range p.checks.results {
-		if r.lost || lost[x] {
+		if r.lost {
 			lost[x] = true
 		} else if s.Remote.Lookup(x.StartOffset, x.ID) == x {
 			present = append(present, x)

@@ -72,7 +72,7 @@ func (m *Manager) copyNext(ctx context.Context, j *job) error {
 	testID := uuid.Zero
 	if err == nil {
 		testID = m.findTestID(j, s.feeds[0], u)
-		err = m.copySegment(ctx, j, s.feeds[0], u, s.period, testID)
+		err = m.copySegment(ctx, j, s.feeds[0], u, testID)
 		u.Close()
 	}
 	switch {
@@ -107,9 +107,7 @@ func (m *Manager) findTestID(j *job, f *feed, u *storage.Upload) uuid.UUID {
 }
 
 // copySegment makes one attempt under a new id, or a test upload under the given id.
-func (m *Manager) copySegment(
-	ctx context.Context, j *job, f *feed, u *storage.Upload, period tier.Period, testID uuid.UUID,
-) error {
+func (m *Manager) copySegment(ctx context.Context, j *job, f *feed, u *storage.Upload, testID uuid.UUID) error {
 	s := &tier.Segment{
 		Partition: j.name, StartOffset: u.Base, EndOffset: u.End - 1, MaxTimestamp: u.TimestampMs, Epochs: u.Epochs, Size: u.Size,
 		TxnIndexEmpty: len(u.TxnIndex) == 0, Broker: m.o.NodeID, EventTime: m.o.Clock.Now().UnixMilli(),
@@ -120,7 +118,7 @@ func (m *Manager) copySegment(
 	}
 	m.mu.Lock()
 	if s.ID = testID; testID.IsZero() {
-		s.ID = period.Stamp(uuid.Random(m.o.Rand))
+		s.ID = uuid.Random(m.o.Rand)
 	}
 	j.attempts[s.ID] = attempt{running: true}
 	m.mu.Unlock()

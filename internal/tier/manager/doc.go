@@ -16,6 +16,6 @@
 //   - The record that adds a segment is sent once. After any failure the next attempt has a new id, so a late record cannot
 //     bring a deleted segment back.
 //   - A readable segment of the log is deleted only below a log start that all in-sync replicas have stored, when a new
-//     upload has replaced it, or when its topic is deleted or gives up tiered storage.
+//     upload has replaced its lost objects, or when its topic is deleted or gives up tiered storage.
 //     What the metadata topic does not list is never deleted.
 package manager

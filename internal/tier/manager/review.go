@@ -19,7 +19,6 @@ type snapshot struct {
 	feeds  feeds
 	config *config.Topic
 	end    int64
-	period tier.Period
 
 	stored   tier.Log        // without the copies that the store has lost
 	replaced []*tier.Segment // lost copies whose records are in the store again
@@ -57,7 +56,6 @@ func (m *Manager) snapshot(j *job) (*snapshot, error) {
 			Base: l.Base, Next: l.End, Size: l.Size, Timestamp: l.TimestampMs, ArrivedMs: l.ArrivedMs,
 		})
 	}
-	s.period = tier.Period(m.image().TieringPeriod(j.id.Topic))
 	m.applyChecks(j.member, s)
 	return s, j.replica.CheckEpoch(j.epoch)
 }
