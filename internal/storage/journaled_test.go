@@ -283,6 +283,30 @@ func TestReplayDoesNotUndoATruncation(t *testing.T) {
 	}
 }
 
+// A replay would take the removed records for lost ones, and no log of the directory would count as complete.
+func TestPowerCutInARestartLeavesNoCopyOfARemovedSegment(t *testing.T) {
+	for _, at := range []int64{0, 2, 10} {
+		e := newJournaledEnv(t, nil)
+		e.append(spec{})
+		e.append(spec{})
+		var cut *memfs.FS
+		e.faults.Set(errfs.Rule{Op: errfs.Create, Path: "*.log", Before: func() {
+			check(t, e.disk.SyncDir(testDir)) // the file system may store the removal at any time
+			cut = e.disk.Crash(nil)
+		}})
+		check(t, e.log.RestartAt(at))
+		e.log.Abandon()
+		e.boot(cut, func(o *Options) {
+			if o.Evidence.SyncedEnd > 0 {
+				t.Errorf("restart at %d: the journal knows the log up to %d", at, o.Evidence.SyncedEnd)
+			}
+		})
+		if got := e.offsets(); len(got) > 0 {
+			t.Errorf("restart at %d: the replay has brought back %v", at, got)
+		}
+	}
+}
+
 func TestTruncationDoesNotRaiseTheCommitLimit(t *testing.T) {
 	e := newJournaledEnv(t, nil)
 	for range 3 {
