@@ -152,11 +152,13 @@ func (c *Cluster) abandonDisk(id int32, offline []Partition) []Cure {
 		elsewhere := slices.ContainsFunc(t.Partitions, func(p Partition) bool { return slices.ContainsFunc(p.Replicas, runs) })
 		if here && !elsewhere {
 			fixes = append(fixes, Cure{
-				What: fmt.Sprintf("or, if every disk with %s is lost (broker %s), run weir topic unprotect %[1]s, "+
-					"and delete that topic: it is created again on the live brokers",
+				What: fmt.Sprintf("or, if every disk with %s is lost (broker %s), delete that topic: it is created again on the live brokers",
 					t.Name, some(c.missingReplicas(t.Partitions))),
 				LosesData: true, Cost: "even if a disk returns, " + admin.InternalContent(t.Name),
-				Command: fmt.Sprintf("weir topics %s --delete --topic %s", c.ConnectFlags, t.Name),
+				Command: chain([]string{
+					fmt.Sprintf("weir topic unprotect %s --yes %s", t.Name, c.ConnectFlags),
+					fmt.Sprintf("weir topics %s --delete --topic %s", c.ConnectFlags, t.Name),
+				}),
 			})
 		}
 	}
