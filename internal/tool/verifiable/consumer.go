@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -111,8 +112,11 @@ func consume(ctx context.Context, e *cli.Env, args []string) error {
 	if n := p.Number("max-messages"); p.Has("max-messages") && n >= 0 {
 		m.left = int64(n)
 	}
+	// The client joins its group in the background, and may have partitions before NewConsumer returns.
+	announceStart := sync.OnceFunc(func() { m.out.say("startup_complete", nil) })
 	owned := func(event string) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, parts map[string][]int32) {
+			announceStart()
 			m.out.say(event, assignment{list(parts)})
 		}
 	}
@@ -122,7 +126,7 @@ func consume(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	m.out.say("startup_complete", nil)
+	announceStart()
 	if err = m.read(ctx); err != nil {
 		e.MarkFailed()
 		e.Errorf(e.Wording("ERROR Error during processing, terminating consumer process:\n%v", "Cannot read records: %v"), err)
