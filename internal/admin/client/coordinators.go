@@ -44,7 +44,8 @@ func (c *Client) sendToCoordinators(
 	}
 	slices.Sort(ids)
 	shards := c.sendToEach(ctx, slices.Compact(ids), newRequest)
-	if err = c.checkLeaders(ctx, topic, leaders); err == nil || errors.Is(err, ErrCoordinatorOffline) {
+	err = c.checkLeaders(ctx, topic, leaders)
+	if err == nil || errors.Is(err, ErrCoordinatorOffline) {
 		shards = slices.DeleteFunc(shards, func(s kgo.ResponseShard) bool {
 			return s.Err != nil && leaders != nil && !slices.Contains(leaders, s.Meta.NodeID)
 		})

@@ -32,7 +32,8 @@ func fragileTopic(t *testing.T, s *cast) {
 	if strings.Contains(s.Node(2).LogText(t)[since:], warning) {
 		t.Errorf("it is said again:\n%s", s.Node(2).LogText(t)[since:])
 	}
-	if out := testnode.Weir(t, "", "topic", "unprotect", topic, "--yes", "-b", s.Node(1).Addr); out.Code != 0 {
+	out := testnode.Weir(t, "", "topic", "unprotect", topic, "--yes", "-b", s.Node(1).Addr)
+	if out.Code != 0 {
 		t.Fatalf("%+v", out)
 	}
 	if _, err := s.admin.DeleteTopic(t.Context(), topic); err != nil {
