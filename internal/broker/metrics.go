@@ -2,6 +2,7 @@ package broker
 
 import (
 	"weir/internal/broker/observe"
+	"weir/internal/config"
 	"weir/internal/metrics"
 )
 
@@ -41,7 +42,7 @@ func (b *Broker) openMetrics() error {
 	b.telemetry.registerMetrics(r)
 	node := b.observed()
 	var err error
-	if !observe.AdmitsAnybody(b.o.Static) {
+	if !b.o.Static.Bool(config.KeyMetricsAnonymous) {
 		node.Guard, err = observe.NewGuard(observe.GuardOptions{
 			Static: b.o.Static, Node: b.o.Node, Listeners: b.security, Authorizer: b.authorizer, CaughtUp: b.caughtUp,
 			Limits: b.limits, Logger: b.logger,

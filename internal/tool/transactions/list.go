@@ -29,9 +29,7 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) erro
 		req.TransactionalIDPattern = kmsg.StringPtr(p.Value("transactional-id-pattern"))
 	}
 	found, err := txn.List(ctx, c, req)
-	if err != nil {
-		err = failed("Failed to list transactions", err)
-	}
+	err = failed("Failed to list transactions", err)
 	if len(found) == 0 && err != nil {
 		return err
 	}
