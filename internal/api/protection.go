@@ -16,7 +16,7 @@ import (
 
 // reportProtection returns the report of a topic's protection.
 func reportProtection(img *image.Image) reportReader {
-	explain := func(t *image.Topic) (any, error) { return policy.Explain(img, t.Name), nil }
+	explain := func(t *image.Topic) (any, error) { return policy.ExplainDeletion(img, t.Name), nil }
 	return reportReader{policy.TopicKey, "Why this topic is protected; empty if it is not.", explain}
 }
 

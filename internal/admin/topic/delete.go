@@ -21,7 +21,7 @@ func PlanDeletion(ctx context.Context, c *client.Client, topics ...admin.Topic) 
 	plan := &Deletion{topics: topics}
 	for _, t := range topics {
 		if err := refuseInternal(t); err != nil {
-			return nil, err
+			return nil, admin.Refusef("%v; only weir topics --delete deletes it, after weir topic unprotect", err)
 		}
 		if t.ID.IsZero() {
 			return nil, admin.Refusef("this cluster has no topic ids; use weir topics --delete")

@@ -114,9 +114,14 @@ func ExplainGiven(img *image.Image, topic string, isRegistryEmpty bool) string {
 // MayProtect reports whether any topic can be protected.
 func MayProtect(img *image.Image) bool { return img.Protections().Len() > 0 || hasRegistry(img) }
 
+// ExplainDeletion says why a topic cannot be deleted, or returns "".
+func ExplainDeletion(img *image.Image, topic string) string {
+	return cmp.Or(Explain(img, topic), ExplainState(img, topic))
+}
+
 // CheckDeletion refuses to delete a protected topic, or one of the brokers' own that is not exempt.
 func CheckDeletion(img *image.Image, topic string) error {
-	if reason := cmp.Or(Explain(img, topic), ExplainState(img, topic)); reason != "" {
+	if reason := ExplainDeletion(img, topic); reason != "" {
 		return errors.New(reason)
 	}
 	return nil

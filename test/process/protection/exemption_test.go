@@ -87,6 +87,7 @@ func TestDeletingEverythingKeepsCommittedOffsets(t *testing.T) {
 		t.Errorf("the group has %v", committed)
 	}
 
+	expect(t, n, "topic describe "+offsets, 0, lift+" "+offsets)
 	expect(t, n, "topic unprotect "+offsets, 1, "all groups have lost their committed offsets")
 	expect(t, n, "topic unprotect --yes "+offsets, 0, "is exempt")
 	expect(t, n, "topic protections -o json", 0, offsets)
