@@ -1,7 +1,9 @@
 package configs
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,14 +49,18 @@ func (e entity) own() kmsg.ConfigSource {
 func (t *tool) describeResources(ctx context.Context) error {
 	e := t.who[0]
 	var names []string
-	var err error
+	var incomplete error
 	if e.named && t.Has("all") { // what is at its default is known of everything, also of groups that come later
 		return t.describeResource(ctx, e)
 	}
 	if !e.named || e.name != "" || e.kind != "brokers" {
-		if names, err = t.names(ctx, e.kind); err != nil {
-			return err
-		}
+		names, incomplete = t.names(ctx, e.kind)
+	}
+	if e.named && slices.Contains(names, e.name) {
+		incomplete = nil
+	}
+	if incomplete != nil && (e.named || len(names) == 0) {
+		return incomplete
 	}
 	switch {
 	case !e.named:
@@ -68,7 +74,7 @@ func (t *tool) describeResources(ctx context.Context) error {
 		return nil
 	}
 	if e.kind != "brokers" && e.kind != "broker-loggers" {
-		return t.describeTogether(ctx, e.kind, names)
+		return cmp.Or(incomplete, t.describeTogether(ctx, e.kind, names))
 	}
 	for _, name := range names { // only a node knows its own
 		if err := t.describeResource(ctx, entity{e.kind, name, true}); err != nil {
@@ -156,6 +162,7 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 		}
 	}
 	var out []string
+	var incomplete error
 	switch kind {
 	case "topics":
 		topics, err := t.AllTopics(ctx, true)
@@ -170,9 +177,10 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 		}
 		return out, err
 	case "groups":
-		groups, err := group.ListAvailable(ctx, t.Client)
-		if err != nil {
-			return nil, err
+		var groups []group.Listed
+		groups, incomplete = group.ListAvailable(ctx, t.Client)
+		if incomplete != nil && !errors.Is(incomplete, client.ErrCoordinatorOffline) {
+			return nil, incomplete
 		}
 		for _, g := range groups {
 			out = append(out, g.ID)
@@ -187,7 +195,7 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 			out = append(out, name)
 		}
 	}
-	return slices.Sorted(slices.Values(out)), nil
+	return slices.Sorted(slices.Values(out)), incomplete
 }
 
 func (t *tool) alterResource(ctx context.Context) error {

@@ -77,14 +77,16 @@ func act(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error 
 	if g.Has("list") {
 		return list(ctx, e, c, g)
 	}
-	ids, err := groupcli.Chosen(ctx, c, g, group.Filter{Types: types, Protocols: []string{"", "consumer"}})
+	filter := group.Filter{Types: types, Protocols: []string{"", "consumer"}}
+	return groupcli.ActOnChosen(ctx, c, g, filter, func(ids []string) error { return actOn(ctx, e, c, g, ids) })
+}
+
+func actOn(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	switch {
-	case err != nil:
-		return err
 	case g.Has("describe"):
 		return describe(ctx, e, c, g, ids)
 	case g.Has("delete"):
-		_, err = groupcli.Delete(ctx, e, c, g.Output, "consumer", ids, nil)
+		_, err := groupcli.Delete(ctx, e, c, g.Output, "consumer", ids, nil)
 		return err
 	case g.Has("delete-offsets"):
 		return removeOffsets(ctx, e, c, g)

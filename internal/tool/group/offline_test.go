@@ -48,6 +48,7 @@ func TestListsSayThatACoordinatorIsOffline(t *testing.T) {
 	lists := []string{
 		"group list @", "consumer-groups @ --list", "consumer-groups @ --list --state", "groups @ --list",
 		"consumer-groups @ --list --output json", "groups @ --list --output json", "transactions @ list",
+		"consumer-groups @ --describe --all-groups --state", "configs @ --describe --entity-type groups",
 	}
 	expect := func(command string, code, ids int, text string) {
 		t.Helper()

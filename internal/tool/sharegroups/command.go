@@ -66,10 +66,12 @@ func act(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error 
 	if g.Has("list") {
 		return groupcli.List(ctx, e, c, g, "share", "Dead", "Empty", "Stable")
 	}
-	ids, err := groupcli.Chosen(ctx, c, g, group.Filter{Types: []string{"share"}})
+	filter := group.Filter{Types: []string{"share"}}
+	return groupcli.ActOnChosen(ctx, c, g, filter, func(ids []string) error { return actOn(ctx, e, c, g, ids) })
+}
+
+func actOn(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	switch {
-	case err != nil:
-		return err
 	case g.Has("describe"):
 		return describe(ctx, e, c, g, ids)
 	case g.Has("delete"):

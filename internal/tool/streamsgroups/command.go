@@ -69,10 +69,11 @@ func act(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error 
 	if g.Has("list") {
 		return groupcli.List(ctx, e, c, g, "streams", "Assigning", "Dead", "Empty", "NotReady", "Reconciling", "Stable")
 	}
-	ids, err := groupcli.Chosen(ctx, c, g, streamsOnly)
+	return groupcli.ActOnChosen(ctx, c, g, streamsOnly, func(ids []string) error { return actOn(ctx, e, c, g, ids) })
+}
+
+func actOn(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	switch {
-	case err != nil:
-		return err
 	case g.Has("topology"):
 		return printTopologies(ctx, e, c, ids)
 	case g.Has("describe"):

@@ -55,15 +55,19 @@ func CheckExecute(g *cli.Given) error {
 // CheckDryRun refuses --dry-run beside a deletion. Apache Kafka's tools ignore the flag there, and delete.
 func CheckDryRun(g *cli.Given) error { return g.Alone("dry-run", "delete", "delete-offsets") }
 
-// Chosen are the groups of --group, each once, or with --all-groups those that pass the filter.
-func Chosen(ctx context.Context, c *client.Client, g *cli.Given, f group.Filter) ([]string, error) {
+// ActOnChosen passes on the groups of --group, each once, or with --all-groups those that pass the filter. If the list
+// of all groups is incomplete, only --describe goes on, and fails afterwards.
+func ActOnChosen(ctx context.Context, c *client.Client, g *cli.Given, f group.Filter, act func([]string) error) error {
 	if !g.Has("all-groups") {
-		return short.Unique(g.Values("group")), nil
+		return act(short.Unique(g.Values("group")))
 	}
 	var ids []string
 	all, err := group.List(ctx, c, f)
 	for _, l := range all {
 		ids = append(ids, l.ID)
 	}
-	return ids, err
+	if err != nil && (len(ids) == 0 || !g.Has("describe")) {
+		return err
+	}
+	return cmp.Or(err, act(ids))
 }
