@@ -1,8 +1,11 @@
 package config
 
 import (
+	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
 
 	"weir/internal/base/spelling"
 )
@@ -47,20 +50,34 @@ func checkGarbled(s setting) error {
 	return checkMistypedCleanup(s)
 }
 
-// checkMistypedCleanup refuses a near miss of a key that keeps records, or its name for a topic, because the default
-// would then delete them.
+// checkMistypedCleanup refuses a near miss of a key that keeps records, or its name for a topic, if the default
+// of a week would then delete records that the line was meant to keep.
 func checkMistypedCleanup(s setting) error {
-	for _, c := range []struct{ written, meant string }{
-		{"retention.hours", "log.retention.hours"},
-		{"retention.days", "log.retention.hours"},
-		{"retention.minutes", "log.retention.minutes"},
-		{"retention.ms", "log.retention.ms"},
-		{"cleanup.policy", "log.cleanup.policy"},
+	const week = 7 * 24 * time.Hour
+	for _, c := range []struct {
+		written, meant string
+		unit           time.Duration
+	}{
+		{"retention.hours", "log.retention.hours", time.Hour},
+		{"retention.days", "log.retention.hours", 24 * time.Hour},
+		{"retention.minutes", "log.retention.minutes", time.Minute},
+		{"retention.ms", "log.retention.ms", time.Millisecond},
+		{"cleanup.policy", "log.cleanup.policy", 0},
 	} {
-		if resembles(s.key, "log."+c.written) || resembles(s.key, c.written) {
-			reason := "a node has no such key, and the default could delete records; use " + c.meant + ", or remove it"
-			return &Error{File: s.file, Line: s.line, Reason: reason}
+		if !resembles(s.key, "log."+c.written) && !resembles(s.key, c.written) {
+			continue
 		}
+		defaultKeepsAsMuch := Trim(s.value) == "delete"
+		if c.unit > 0 {
+			count, err := strconv.ParseUint(Trim(s.value), 10, 64)
+			defaultKeepsAsMuch = err == nil && count <= uint64(week/c.unit)
+		}
+		if defaultKeepsAsMuch {
+			return nil
+		}
+		reason := fmt.Sprintf("a node has no key %q, and the default could delete records; use %s, or remove it",
+			s.key, c.meant)
+		return &Error{File: s.file, Line: s.line, Reason: reason}
 	}
 	return nil
 }

@@ -36,6 +36,7 @@ func TestMistypedCleanupKeysAreRefused(t *testing.T) {
 		"KAFKA_LOG_RETENTION_MS=-1":    "log.retention.ms",
 		"log.retention-minutes=100000": "log.retention.minutes",
 		"log.cleanup.polcy=compact":    "log.cleanup.policy",
+		"retention.ms=604800001":       "log.retention.ms",
 		"retention.ms=-1":              "log.retention.ms",
 		"cleanup.policy=compact":       "log.cleanup.policy",
 	} {
@@ -54,6 +55,7 @@ func TestLinesThatSetNoSafetyPluginLoad(t *testing.T) {
 		"opa.authorizer.url=x", "client.quota.callback.static.fetch=1", "my.keys=authorizer.class.name,node.id",
 		"log.retention.hour=", "log.retention.size=1", "log.cleanup.interval.mins=1", "log.local.retention.ms=1",
 		"log.retention.bytes=1", "retention.bytes=1", "delete.retention.ms=1",
+		"cleanup.policy=delete", "retention.ms=604800000", "log.retention.days=7", "log.retention.hour=24",
 	} {
 		if _, _, err := Load("f", []byte(text), nil); err != nil {
 			t.Errorf("%q: %v", text, err)
