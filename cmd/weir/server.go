@@ -112,7 +112,8 @@ to a terminal: then it starts a controlled shutdown too.`,
 	f.console.addTo(c)
 	c.Flags().StringVar(&f.registry, "registry", "", "serve the schema registry at this `address`; sets "+config.KeyRegistryListener)
 	c.Flags().Lookup("registry").NoOptDefVal = "127.0.0.1:8081"
-	c.Flags().StringVar(&f.check, "check", "", "only check the node, to this `depth`: settings, keys (also key stores and logins) or all")
+	c.Flags().StringVar(&f.check, "check", "",
+		"only check the node, to the `depth` of --check=settings, keys (also key stores and logins) or all")
 	c.Flags().Lookup("check").NoOptDefVal = "all"
 	c.Flags().BoolVar(&f.fromEnv, "from-env", false, "read KAFKA_* and CLUSTER_ID, and format empty directories")
 	c.Flags().IntVar(&f.port, "port", defaultPort, "the clients' port of a node without a file; its controller takes the next one")
