@@ -2,7 +2,6 @@ package broker
 
 import (
 	"weir/internal/broker/observe"
-	"weir/internal/config"
 	"weir/internal/metrics"
 )
 
@@ -42,7 +41,7 @@ func (b *Broker) openMetrics() error {
 	b.telemetry.registerMetrics(r)
 	node := b.observed()
 	var err error
-	if !b.o.Static.Bool(config.KeyMetricsAnonymous) {
+	if !observe.AdmitsAnybody(b.o.Static) {
 		node.Guard, err = observe.NewGuard(observe.GuardOptions{
 			Static: b.o.Static, Node: b.o.Node, Listeners: b.security, Authorizer: b.authorizer, CaughtUp: b.caughtUp,
 			Limits: b.limits, Logger: b.logger,

@@ -14,6 +14,9 @@ const (
 // ShowsClientNames reports whether users and client ids may appear in the labels of metrics.
 func ShowsClientNames(s *config.Static) bool { return s.Bool(clientNamesKey) }
 
+// AdmitsAnybody reports whether the operator has opened all metrics, whatever the listeners require.
+func AdmitsAnybody(s *config.Static) bool { return s.Bool(config.KeyMetricsAnonymous) }
+
 // WarnOfUnusedSettings logs the settings of metrics on a node that serves none.
 func WarnOfUnusedSettings(s *config.Static, logger *slog.Logger) {
 	for _, key := range []string{
