@@ -47,13 +47,37 @@ func (w *World) checkDrainedISR(t *truth) {
 	}
 }
 
-// awaitDrainsObeyed is awaitFullISRs for a cluster with drained brokers.
+// awaitDrainsObeyed is awaitFullISRs for a cluster with drained brokers. A copy through small fetches is barely faster
+// than the writes, so it gets more time if it has at least halved its lag.
 func (w *World) awaitDrainsObeyed() {
-	if !w.poll(recoveryTimeout, func() bool { return w.findDisobedience() == "" }) {
-		w.fail("%s after %v, with the manual drains %v and the automatic ones %v: %s",
+	isObeyed := func() bool { return w.findDisobedience() == "" }
+	lagBefore := w.sumLagOfMoves()
+	obeyed := w.poll(recoveryTimeout, isObeyed)
+	if lag := w.sumLagOfMoves(); !obeyed && w.set.SmallFetches && lag > 0 && lag <= lagBefore/2 {
+		obeyed = w.poll(recoveryTimeout, isObeyed)
+	}
+	if !obeyed {
+		w.fail("%s after at least %v, with the manual drains %v and the automatic ones %v: %s",
 			w.findDisobedience(), recoveryTimeout,
 			w.listDrained(drain.Manual), w.listDrained(drain.Automatic), w.illness())
 	}
+}
+
+// sumLagOfMoves counts the committed records that the replicas which reassignments add have yet to copy.
+func (w *World) sumLagOfMoves() (lag int64) {
+	for _, t := range w.check.parts {
+		for _, id := range t.newest.Adding {
+			lag += t.end()
+			n := w.node(id)
+			if !n.up {
+				continue
+			}
+			if r, err := n.replicas.Replica(t.id.Topic, t.id.Partition); err == nil {
+				lag -= r.Log().Offsets().LogEnd
+			}
+		}
+	}
+	return lag
 }
 
 // findDisobedience returns what the drains have yet to achieve, or an empty string.

@@ -132,6 +132,8 @@ func (w *World) outlastDrains() {
 	if w.set.Drains == 0 || w.err != nil {
 		return
 	}
+	// Only an active controller shows what became of the requests that its predecessor had not committed.
+	w.await(func() bool { return w.findController() != nil }, "no controller is active")
 	w.pass(4 * requestMs * time.Millisecond) // for a late request of the operator
 	drained := w.listDrained(drain.Manual)
 	if len(drained) == 0 {
