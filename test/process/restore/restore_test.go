@@ -217,10 +217,10 @@ func TestCluster(t *testing.T) {
 			c.Node(2).Start(t)
 			expect(t, c.Node(3), want)
 			admin := kadm.NewClient(c.Client(t))
-			testnode.Until(t, testnode.Patience, "both replicas in sync", func() error {
+			testnode.Until(t, testnode.Patience, "all replicas in sync", func() error {
 				topics, err := admin.ListTopics(t.Context())
 				topics.EachPartition(func(p kadm.PartitionDetail) {
-					if len(p.ISR) != 2 {
+					if len(p.ISR) < max(2, len(p.Replicas)) { // the store's internal topic gains a third replica
 						err = fmt.Errorf("%+v", p)
 					}
 				})
