@@ -253,7 +253,7 @@ func (s *simulation) storeFile(path string, content []byte) {
 
 // damageJournal removes a file or flips a bit. It spares the last round, in which damage is the same as a torn write.
 func (s *simulation) damageJournal() {
-	const generationAt, saltAt, headerLen, roundStartAt = 8, 16, 36, 16
+	const generationAt, saltAt, headerLen, roundStartAt = 8, 16, 44, 16
 	s.burst()
 	if s.isBroken() {
 		return

@@ -12,7 +12,7 @@ import (
 
 // A file is a header, and then blocks. A round writes one or more blocks. All numbers are big-endian.
 //
-//	header       magic, generation, salt, length of the generation before, CRC
+//	header       magic, generation, salt, length of the generation before, number of the token, CRC
 //	block        salt, CRC of the rest, length of the records, position of the round's first block, records
 //	declaration  kind, id, folder, topic id, base offset of a segment, whether the folder is new
 //	entry        kind, id of a declaration, position in the segment, durable end offset, bytes
@@ -20,7 +20,7 @@ import (
 // The salt is random for each generation, so neither older blocks nor the content of a record can pass for a block.
 const (
 	magic          = "WEIRJNL1"
-	headerLen      = len(magic) + 8 + 8 + 8 + 4
+	headerLen      = len(magic) + 8 + 8 + 8 + 8 + 4
 	blockHeaderLen = 8 + 4 + 4 + 4
 	// maxFraming is the most that a declaration, an entry and a block header add to the bytes of a run.
 	maxFraming = 512
@@ -39,6 +39,7 @@ type header struct {
 	generation int64 // 0 in a file that is released
 	salt       [8]byte
 	before     int64
+	token      int64
 }
 
 func (h header) appendTo(b []byte) []byte {
@@ -47,6 +48,7 @@ func (h header) appendTo(b []byte) []byte {
 	b = kbin.AppendInt64(b, h.generation)
 	b = append(b, h.salt[:]...)
 	b = kbin.AppendInt64(b, h.before)
+	b = kbin.AppendInt64(b, h.token)
 	return kbin.AppendUint32(b, checksum(b[start:]))
 }
 
@@ -58,6 +60,7 @@ func decodeHeader(raw []byte) (h header, ok bool) {
 	h.generation = r.Int64()
 	copy(h.salt[:], r.Span(len(h.salt)))
 	h.before = r.Int64()
+	h.token = r.Int64()
 	return h, bytes.Equal(h.appendTo(nil), raw[:headerLen])
 }
 

@@ -32,6 +32,7 @@ type machine struct {
 	dice   *rng.Source
 
 	// These take effect at the next start.
+	dirID     uuid.UUID
 	pace      Pace
 	isIntact  bool
 	intercept func(errfs.Op, string) error
@@ -92,7 +93,7 @@ func newPacedMachine(t *testing.T, pace Pace) *machine {
 
 func (m *machine) options() Options {
 	return Options{
-		FS: m.faults, Dir: "/data", MetadataLog: metadataLog, Clock: m.clock, Rand: m.dice,
+		FS: m.faults, Dir: "/data", DirID: m.dirID, MetadataLog: metadataLog, Clock: m.clock, Rand: m.dice,
 		Logger: slog.New(slog.DiscardHandler), Pace: m.pace, Intact: m.isIntact,
 		StoreRecoveryPoints: func() error { return m.storePoints() },
 		Incomplete: func() error {

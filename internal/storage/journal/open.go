@@ -77,7 +77,7 @@ func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, er
 	if len(found) == 0 || len(found) == 1 && found[0].valid && found[0].generation == 0 {
 		return nil, false, nil
 	}
-	outdated, err := o.detectOtherProgram()
+	outdated, err := o.detectOtherProgram(o.findToken(found))
 	if err != nil {
 		return nil, false, err
 	}

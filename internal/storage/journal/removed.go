@@ -13,7 +13,7 @@ import (
 
 // restoreToken stores the token again if it is gone. It runs beside the rounds, because that may be another disk.
 func (o *Options) restoreToken() error {
-	isGone, err := o.detectOtherProgram()
+	isGone, err := o.detectOtherProgram(o.ownToken())
 	if err != nil || !isGone {
 		return err
 	}

@@ -22,15 +22,32 @@ func IsToken(name string) bool {
 	return ok && offset >= firstTokenOffset && ext == segment.ExtSnapshot && suffix == segment.SuffixDeleted
 }
 
-func (o *Options) tokenPath() string {
-	offset := firstTokenOffset | int64(binary.BigEndian.Uint64(o.DirID[:])>>2)
-	return segment.Path(o.MetadataLog, offset, segment.ExtSnapshot, segment.SuffixDeleted)
+// ownToken is the number of the token under which this process writes.
+func (o *Options) ownToken() int64 {
+	return firstTokenOffset | int64(binary.BigEndian.Uint64(o.DirID[:])>>2)
 }
+
+// findToken returns the number that the files were written under. The directory's id may have changed since, if its
+// meta.properties was damaged or written again.
+func (o *Options) findToken(found []foundFile) int64 {
+	for _, f := range found {
+		if f.valid && f.generation != 0 {
+			return f.token
+		}
+	}
+	return o.ownToken()
+}
+
+func (o *Options) locateToken(token int64) string {
+	return segment.Path(o.MetadataLog, token, segment.ExtSnapshot, segment.SuffixDeleted)
+}
+
+func (o *Options) tokenPath() string { return o.locateToken(o.ownToken()) }
 
 // detectOtherProgram reports whether the token was removed. A metadata log that was wiped proves nothing, because
 // another program would have left a segment there.
-func (o *Options) detectOtherProgram() (bool, error) {
-	there, err := vfs.Exists(o.FS, o.tokenPath())
+func (o *Options) detectOtherProgram(token int64) (bool, error) {
+	there, err := vfs.Exists(o.FS, o.locateToken(token))
 	if there || err != nil {
 		return false, err
 	}

@@ -72,6 +72,27 @@ func TestJournalIsDiscardedOnlyAfterAnotherProgramHasRun(t *testing.T) {
 	}
 }
 
+func TestJournalFollowsItsTokenWhenTheDirectoryGetsAnotherID(t *testing.T) {
+	for _, keepsToken := range []bool{true, false} {
+		m := newMachine(t)
+		check(t, m.disk.MkdirAll(metadataLog, vfs.DirMode))
+		check(t, m.disk.SyncDir("/meta"))
+		m.store(metadataSegment, "")
+		log := m.createLog("t-0")
+		m.append(log, "one")
+		m.powerOff()
+		m.dirID[0] ^= 0x80
+		if !keepsToken {
+			m.remove(m.o.tokenPath())
+			m.store(new(m.options()).tokenPath(), "") // the new id's token says nothing about these files
+		}
+		m.start()
+		if got := m.read(log.path(0)); (got == "one") != keepsToken || m.isIncomplete == keepsToken {
+			t.Errorf("keeps its token: %t; the log has %q, incomplete: %t", keepsToken, got, m.isIncomplete)
+		}
+	}
+}
+
 func TestCheckpointRestoresWhatAnOperatorHasRemoved(t *testing.T) {
 	for i := range 3 {
 		m := newPacedMachine(t, smallPace)

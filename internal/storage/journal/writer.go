@@ -246,7 +246,7 @@ func (w *writer) beginBlock() error {
 			return err
 		}
 		w.generation++
-		f.generation, f.before = w.generation, w.other.used
+		f.generation, f.before, f.token = w.generation, w.other.used, w.o.ownToken()
 		w.block = f.header.appendTo(w.block)
 	}
 	if f.since.IsZero() {
