@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/journal"
 )
 
 // A single node has no replica to repair from, so its hazards are those that the manual says it survives alone.
@@ -29,6 +30,8 @@ func (w *World) isSingle() bool { return w.set.Nodes == 1 }
 func (w *World) survivesAlone(name string) bool {
 	switch file := path.Base(name); {
 	case file == checkpoint.RecoveryPointFile: // without it, a torn write looks like damaged records
+		return false
+	case strings.HasPrefix(file, journal.FilePrefix): // after a power cut, it has the only copy of the last records
 		return false
 	case file == checkpoint.LogStartFile, file == ".weir-inventory": // the only two copies of the log starts
 		w.damagedStarts = cmp.Or(w.damagedStarts, file)
