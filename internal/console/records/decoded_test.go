@@ -128,6 +128,7 @@ func FuzzProduceAgainKeepsTheBytes(f *testing.F) {
 	f.Add([]byte("a\nb"), []byte("a\r\nb"), "__value_schema_id", []byte{1, 0, '\n'}, false)
 	f.Add([]byte{}, []byte{}, "n", []byte{}, false)
 	f.Add([]byte{}, []byte{}, "n", []byte{}, true)
+	f.Add([]byte{}, []byte{}, " ", []byte{}, false)
 	topic := new(topics.Topic)
 	topic.Partitions = make([]topics.Partition, 1)
 	f.Fuzz(func(t *testing.T, key, value []byte, name string, header []byte, null bool) {
@@ -136,7 +137,8 @@ func FuzzProduceAgainKeepsTheBytes(f *testing.F) {
 			want.Key, want.Value, want.Headers[0].Value = nil, nil, nil
 		}
 		fields, err := formFields(want)
-		if err != nil && name != "" && isEditable(name) && !strings.ContainsAny(name, "=:\n") {
+		isTrimmed := name == strings.TrimSpace(name) // the form ignores spaces around a name
+		if err != nil && name != "" && isTrimmed && isEditable(name) && !strings.ContainsAny(name, "=:\n") {
 			t.Fatal(err)
 		}
 		if err != nil || len(key)+len(value)+len(name)+len(header) > maxProducedBytes/2 {
