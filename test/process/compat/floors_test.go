@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -64,10 +65,16 @@ func (s *session) awaitEmpty(topic string) {
 
 func (c *cluster) awaitFloor(t *testing.T) {
 	testnode.Until(t, testnode.Patience, "a retention floor", func() error {
-		log, err := os.ReadFile(c.findFirstSegment(t, "__cluster_metadata-0"))
-		if err == nil && !bytes.Contains(log, []byte("weir.protection.floor.")) {
-			return errors.New("the metadata log has none")
+		// A stored log that is over a week old continues in a new segment.
+		folder := filepath.Dir(c.findFirstSegment(t, "__cluster_metadata-0"))
+		segments, err := filepath.Glob(filepath.Join(folder, "*.log"))
+		check(t, err)
+		for _, segment := range segments {
+			log, err := os.ReadFile(segment)
+			if err != nil || bytes.Contains(log, []byte("weir.protection.floor.")) {
+				return err
+			}
 		}
-		return err
+		return errors.New("the metadata log has none")
 	})
 }
