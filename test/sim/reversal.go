@@ -97,6 +97,12 @@ func (m *mirrored) rewind(log *storage.Log) {
 func (m *model) prefix(end int64) *model {
 	p := newModel(m.policy, m.first)
 	p.records, p.mayStart, p.mustStart = slices.Clone(m.records[:end-m.first]), min(m.mayStart, end), min(m.mustStart, end)
+	p.sawSlowClock = m.sawSlowClock
+	for key, timeMs := range m.arrivals {
+		if key.offset < end {
+			p.arrivals[key] = timeMs
+		}
+	}
 	var from, d *committedData
 	for i, r := range p.records {
 		if r.batch != from {
