@@ -46,6 +46,7 @@ func TestOnlyReadsInARowShareAProbe(t *testing.T) {
 			return probes.Load() - before
 		}
 		count(BrokersRequest())
+		synctest.Wait() // the client also greets each bootstrap server once, in the background
 		if n := count(BrokersRequest()); n != 0 {
 			t.Errorf("%d probes right after a response", n)
 		}
