@@ -30,7 +30,7 @@ func (s side) isKafka() bool { return s == kafkaSide || s == syncedKafkaSide }
 
 // sideProperties is what a side changes of its system's defaults.
 var sideProperties = map[side]map[string]string{
-	unsyncedSide:    {"log.flush.interval.messages": "9223372036854775807"},
+	unsyncedSide:    {"weir.sync.enable": "false"},
 	syncedKafkaSide: {"log.flush.interval.messages": "1"},
 }
 

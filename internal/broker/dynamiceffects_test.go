@@ -37,12 +37,16 @@ func logEffects() []effect {
 		{topic: "index.interval.bytes", broker: "log.index.interval.bytes", value: "100", without: "no entry", with: "entries", look: indexed},
 		{topic: "segment.index.bytes", broker: "log.index.size.max.bytes", value: "16", without: "1 segments", with: "", look: fullIndex},
 		{
-			topic: "flush.messages", broker: "log.flush.interval.messages", value: "1000",
+			topic: "weir.sync.enable", broker: "weir.sync.enable", value: "false",
 			without: "durable: true", with: "durable: false", look: flushed(0),
 		},
 		{
+			topic: "flush.messages", broker: "log.flush.interval.messages", value: "1", without: "durable: false",
+			with: "durable: true", look: flushed(0), base: map[string]string{"weir.sync.enable": "false"},
+		},
+		{
 			topic: "flush.ms", broker: "log.flush.interval.ms", value: "1000", without: "durable: false",
-			with: "durable: true", look: flushed(2 * time.Second), base: map[string]string{"flush.messages": "1000"},
+			with: "durable: true", look: flushed(2 * time.Second), base: map[string]string{"weir.sync.enable": "false"},
 		},
 		{topic: "file.delete.delay.ms", broker: "log.segment.delete.delay.ms", value: "1000", without: "1 waiting", with: "0 waiting", look: segmentGoes},
 		{broker: "log.segment.delete.delay.ms", value: "1000", without: "still there", with: "gone", look: topicGoes},

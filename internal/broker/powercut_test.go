@@ -341,19 +341,19 @@ func (f *countedFile) Sync() error            { f.disk.change(); return f.File.S
 
 // TestPowerCut runs a whole node on a disk that loses power under load, again
 // and again. The node always comes back; each offset that it then serves holds
-// what its producer was told; with log.flush.interval.messages=1 nothing that
-// was acked is gone, without only a tail.
+// what its producer was told; with weir.sync.enable nothing that was acked is
+// gone, even beside a flush interval from Apache Kafka, and without it only a tail.
 func TestPowerCut(t *testing.T) {
-	for _, flush := range []int64{1, 1 << 40} {
-		t.Run(fmt.Sprintf("flush=%d", flush), func(t *testing.T) {
+	for _, isSynced := range []bool{true, false} {
+		t.Run(fmt.Sprintf("synced=%t", isSynced), func(t *testing.T) {
 			t.Parallel()
-			powerCuts(t, flush)
+			powerCuts(t, isSynced)
 		})
 	}
 }
 
-func powerCuts(t *testing.T, flush int64) {
-	properties := nodeProperties + fmt.Sprintf("log.flush.interval.messages=%d\n", flush)
+func powerCuts(t *testing.T, isSynced bool) {
+	properties := nodeProperties + fmt.Sprintf("log.flush.interval.messages=10000\nweir.sync.enable=%t\n", isSynced)
 	dice := rng.New(testseed.First(t))
 	disk, h := formatted(t, properties), newHistory()
 	var logs logBuffer
@@ -403,7 +403,7 @@ func powerCuts(t *testing.T, flush int64) {
 			}
 		}
 		disk = after
-		if err := h.check(ctx, t, b, promised, flush == 1); err != nil {
+		if err := h.check(ctx, t, b, promised, isSynced); err != nil {
 			stopNode(t, b)
 			t.Fatalf("cut %d: %v", cut, err)
 		}

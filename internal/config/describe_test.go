@@ -65,9 +65,6 @@ func compareEntries(t *testing.T, file string, entries []Entry, complete bool) {
 	for _, line := range strings.Split(strings.TrimSuffix(string(text), "\n"), "\n") {
 		name, _, _ := strings.Cut(line, "\t")
 		want[name] = line
-		if name == KeyFlushMessages || name == KeyBrokerFlushMessages { // Weir has another default
-			want[name] = strings.ReplaceAll(line, NeverFlush, "1")
-		}
 		if name == KeyShareIsolation {
 			want[name] = strings.ReplaceAll(line, "read_uncommitted", "read_committed")
 		}
@@ -121,7 +118,7 @@ func TestTopicView(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.RetentionMs != -1 || !got.CleanupCompact || !got.CleanupDelete || got.SegmentBytes != 20000000 ||
-		got.MaxMessageBytes != 3000000 || got.SegmentMs != 3600000 || got.FlushMs != 1000 || got.FlushMessages != 100000 ||
+		got.MaxMessageBytes != 3000000 || got.SegmentMs != 3600000 || got.FlushMs != 1000 || got.FlushMessages != 1 ||
 		got.CompressionType != "lz4" || got.MinCleanableDirtyRatio != 0.5 || got.FileDeleteDelayMs != 60000 {
 		t.Errorf("topic: %+v", got)
 	}

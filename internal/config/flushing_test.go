@@ -1,34 +1,58 @@
 package config
 
-import "testing"
+import (
+	"maps"
+	"math"
+	"testing"
+)
 
-func TestOnlyTheMessageIntervalTurnsFlushingOff(t *testing.T) {
+func TestOnlyOurOwnKeyTurnsSyncsOff(t *testing.T) {
+	type settings = map[string]string
+	const off, never = KeySync + "=false\n", math.MaxInt64
 	for _, x := range []struct {
-		file  string
-		topic map[string]string
-		want  int64
+		file           string
+		cluster, topic settings
+		want           int64
 	}{
-		{"", nil, 1},
-		{"log.flush.interval.ms=1000", map[string]string{"flush.ms": "5000"}, 1},
-		{"log.flush.interval.messages=100", nil, 100},
-		{"log.flush.interval.messages=100", map[string]string{KeyFlushMessages: "1"}, 1},
-		{"", map[string]string{KeyFlushMessages: " 2"}, 2},
+		{want: 1},
+		{file: "log.flush.interval.ms=1000", topic: settings{"flush.ms": "5000"}, want: 1},
+		{file: "log.flush.interval.messages=10000", want: 1},
+		{cluster: settings{KeyBrokerFlushMessages: "9223372036854775807"}, want: 1},
+		{topic: settings{KeyFlushMessages: " 2"}, want: 1},
+		{topic: settings{KeySync: "no"}, want: 1},
+		{cluster: settings{KeySync: "no"}, want: 1},
+		{file: off, want: never},
+		{cluster: settings{KeySync: "false"}, want: never},
+		{topic: settings{KeySync: " FALSE "}, want: never},
+		{file: off, cluster: settings{KeySync: "true"}, want: 1},
+		{file: off, topic: settings{KeySync: "true"}, want: 1},
+		{file: off, topic: settings{KeyFlushMessages: "1"}, want: 1},
+		{file: off, topic: settings{KeyFlushMessages: "none"}, want: never},
+		{file: off + "log.flush.interval.messages=100", want: 100},
+		{file: "log.flush.interval.messages=1", topic: settings{KeySync: "false"}, want: 1},
 	} {
 		static, _, err := Load("f", []byte(x.file), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		e := NewEffective(static, nil, nil)
-		topic, err := e.Topic(x.topic)
-		if err != nil || topic.FlushMessages != x.want {
-			t.Fatalf("%+v: %+v, %v", x, topic, err)
+		e := NewEffective(static, x.cluster, nil)
+		if topic, _ := e.StoredTopic(x.topic); topic.FlushMessages != x.want {
+			t.Errorf("%+v: the topic is synced after %d records", x, topic.FlushMessages)
 		}
-		overrides := map[string]string{}
-		if own, isSet := x.topic[KeyFlushMessages]; isSet {
-			overrides["t"] = own
-		}
-		if flushed := e.FlushedTopics(overrides); flushed.Has("t") != (x.want == 1) {
+		flushed := e.FlushedTopics(maps.All(map[string]settings{"t": x.topic}))
+		if flushed.Has("t") != (x.want == 1) {
 			t.Errorf("%+v: the flushed topics are %v", x, flushed)
+		}
+	}
+}
+
+func TestFileThatTurnsSyncsOffGetsAWarning(t *testing.T) {
+	for file, want := range map[string]int{
+		KeySync + "=false": 1, KeySync + " = False ": 1, KeySync + "=true": 0, "log.flush.interval.messages=10000": 0,
+	} {
+		_, warnings, err := Load("f", []byte(file), nil)
+		if err != nil || len(warnings) != want || want == 1 && warnings[0].Key != KeySync {
+			t.Errorf("%s: %v, %v", file, warnings, err)
 		}
 	}
 }

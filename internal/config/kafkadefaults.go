@@ -8,8 +8,6 @@ const KeyShareIsolation = "share.isolation.level"
 // KafkaDefault returns the key's default in Apache Kafka.
 func (k *Key) KafkaDefault() *string {
 	switch k.Name {
-	case KeyFlushMessages, KeyBrokerFlushMessages:
-		return new(NeverFlush)
 	case KeyShareIsolation:
 		return new("read_uncommitted")
 	case KeyOffsetsRetention:

@@ -197,6 +197,7 @@ func (l *loader) assemble(h Host, all []setting) *Static {
 	s.resolveSettings()
 	l.warnOfGroupSettings(s)
 	l.warnOfTinyLimits()
+	l.warnOfSyncsOff()
 	return s
 }
 

@@ -130,7 +130,7 @@ func TestStaticGetters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.Int("broker.id") != 3 || s.Int("num.partitions") != 7 || s.Long("log.flush.interval.messages") != 1 ||
+	if s.Int("broker.id") != 3 || s.Int("num.partitions") != 7 || s.Long("log.flush.interval.messages") != 1<<63-1 ||
 		!s.Bool("auto.create.topics.enable") || s.Double("log.cleaner.min.cleanable.ratio") != 0.25 ||
 		strings.Join(s.List("log.dirs"), "|") != "/a|/b" || s.String("compression.type") != "producer" ||
 		!s.Null("broker.rack") || s.Int("offsets.topic.replication.factor") != 3 {

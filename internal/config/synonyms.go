@@ -77,7 +77,7 @@ func topicSynonyms(name string) []synonym {
 		return []synonym{{name: "log.cleaner.min.cleanable.ratio"}}
 	case "file.delete.delay.ms":
 		return []synonym{{name: "log.segment.delete.delay.ms"}}
-	case "unclean.leader.election.enable", "min.insync.replicas", "max.decompressed.message.bytes",
+	case "unclean.leader.election.enable", "min.insync.replicas", "max.decompressed.message.bytes", KeySync,
 		"compression.type", "compression.gzip.level", "compression.lz4.level", "compression.zstd.level":
 		return []synonym{{name: name}}
 	}

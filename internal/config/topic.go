@@ -15,7 +15,7 @@ type Topic struct {
 	RetentionBytes    int64 // per partition; -1: no limit
 	FileDeleteDelayMs int64
 
-	FlushMessages int64 // fsync after this many records; MaxInt64: never
+	FlushMessages int64 // fsync after this many records; 1 unless weir.sync.enable is false; MaxInt64: never
 	FlushMs       int64 // fsync when the oldest unflushed record is this old; MaxInt64: never
 
 	CleanupDelete, CleanupCompact bool // both false: the log only grows
@@ -75,7 +75,7 @@ func newTopic(v map[string]value) *Topic {
 		RetentionMs:            v["retention.ms"].n,
 		RetentionBytes:         v["retention.bytes"].n,
 		FileDeleteDelayMs:      v["file.delete.delay.ms"].n,
-		FlushMessages:          v["flush.messages"].n,
+		FlushMessages:          readFlushInterval(v),
 		FlushMs:                v["flush.ms"].n,
 		DeleteRetentionMs:      v["delete.retention.ms"].n,
 		MinCompactionLagMs:     v["min.compaction.lag.ms"].n,

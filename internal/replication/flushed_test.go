@@ -17,9 +17,9 @@ import (
 	"weir/internal/storage/checkpoint"
 )
 
-// flushedTopic describes a topic with flush.messages=1, led by its first replica.
+// flushedTopic describes a topic that flushes every record, led by its first replica.
 func flushedTopic(epoch int32, replicas ...int32) []records.Metadata {
-	return []records.Metadata{topic("a", t1), topicSetting("a", "flush.messages", "1"), part(t1, 0, replicas[0], epoch, dirA, replicas...)}
+	return []records.Metadata{topic("a", t1), part(t1, 0, replicas[0], epoch, dirA, replicas...)}
 }
 
 func newFlushedEnv(t *testing.T, replicas ...int32) (*env, *errfs.FS) {
@@ -35,7 +35,7 @@ var noJournal = errfs.Rule{Op: errfs.SyncDir, Path: "__cluster_metadata-0", Err:
 // killedBeforeFlush restarts a broker whose only record was never flushed, and fails the flush at the start.
 func killedBeforeFlush(t *testing.T, replicas ...int32) *env {
 	e := newEnv(t)
-	e.replay(topic("a", t1), topicSetting("a", "flush.messages", "1000"), part(t1, 0, 1, 0, dirA, 1))
+	e.replay(topic("a", t1), topicSetting("a", "weir.sync.enable", "false"), part(t1, 0, 1, 0, dirA, 1))
 	e.produceWith(partition.AcksAll, e.get(t1, 0), "x")
 	faults := errfs.Wrap(e.fs)
 	faults.Set(errfs.Rule{Op: errfs.SyncDir, Path: "a-0", Err: syscall.EMFILE}, noJournal)
@@ -46,7 +46,7 @@ func killedBeforeFlush(t *testing.T, replicas ...int32) *env {
 
 func TestRestartedLeaderFlushesBeforeItServes(t *testing.T) {
 	e := newEnv(t)
-	e.replay(topic("a", t1), topicSetting("a", "flush.messages", "1000"), part(t1, 0, 1, 0, dirA, 1))
+	e.replay(topic("a", t1), topicSetting("a", "weir.sync.enable", "false"), part(t1, 0, 1, 0, dirA, 1))
 	e.produceWith(partition.AcksAll, e.get(t1, 0), "x")
 	e.restart(e.dirs.Crash, func() {}, flushedTopic(1, 1)...)
 	e.wantCommitted(1, 1)
@@ -85,7 +85,7 @@ func (e *env) wantAfterPowerCut(committed int64) {
 func TestEndOfFlushingReleasesTheHighWatermark(t *testing.T) {
 	e := killedBeforeFlush(t, 1)
 	e.wantCommitted(0, 1)
-	e.replay(topicSetting("a", "flush.messages", "1000"))
+	e.replay(topicSetting("a", "weir.sync.enable", "false"))
 	e.wantCommitted(1, 1)
 }
 

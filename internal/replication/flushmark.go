@@ -22,13 +22,13 @@ type flushMark struct {
 
 // findFlushedTopics returns the topics whose settings flush every record.
 func findFlushedTopics(img *image.Image, settings *config.Effective) topicset.Set {
-	overrides := map[string]string{}
-	for resource, values := range img.ConfigResources() {
-		if interval, set := values[config.KeyFlushMessages]; set && resource.Type == image.ResourceTopic {
-			overrides[resource.Name] = interval
+	return settings.FlushedTopics(func(yield func(string, map[string]string) bool) {
+		for resource, overrides := range img.ConfigResources() {
+			if resource.Type == image.ResourceTopic && !yield(resource.Name, overrides) {
+				return
+			}
 		}
-	}
-	return settings.FlushedTopics(overrides)
+	})
 }
 
 // limitFlushMark must come before the logs get settings that contradict the mark.

@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
-	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
@@ -95,7 +94,7 @@ func newHungEnv(t *testing.T) *hungEnv {
 	e.disk = e.gate
 	e.open()
 	e.o.Intervals = Intervals{Retention: time.Second, HighWatermarks: time.Second}
-	e.replay(flushInterval(config.NeverFlush)) // so that each test decides which flush hangs
+	e.replay(syncSetting("false")) // so that each test decides which flush hangs
 	e.replay(topic("a", t1), part(t1, 0, self, 0, dirA, self), topic("b", t2), part(t2, 0, self, 0, dirB, self))
 	e.produce(e.get(t1, 0), "first")
 	e.Tick(e.clock.Now())

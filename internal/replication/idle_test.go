@@ -60,7 +60,7 @@ func TestFollowerThatNeverFetchesLeavesAnIdlePartition(t *testing.T) {
 
 func TestTickVisitsALogUntilItsWorkIsDone(t *testing.T) {
 	e := newEnv(t)
-	e.replay(flushInterval("1000"))
+	e.replay(syncSetting("false"))
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1), part(t1, 1, 1, 0, dirA, 1), topicSetting("a", "flush.ms", "10000"))
 	r, idle := e.get(t1, 0), e.get(t1, 1)
 	queued := func() [2]bool { return [2]bool{e.diskA().changed.Has(r.Log()), e.diskA().changed.Has(idle.Log())} }

@@ -12,18 +12,18 @@ import (
 func TestLaterLeaderRecallsAStoredLossForADay(t *testing.T) {
 	for name, c := range map[string]struct {
 		age      time.Duration
-		interval string
+		isSynced string
 		want     int
 	}{
-		"recent":  {time.Hour, "100", 1},
-		"expired": {25 * time.Hour, "100", 0},
-		"flushed": {time.Hour, "1", 0},
+		"recent":  {time.Hour, "false", 1},
+		"expired": {25 * time.Hour, "false", 0},
+		"flushed": {time.Hour, "true", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newEnv(t)
 			journal := notice.NewJournal(e.clock.Now)
 			e.o.Logger = journal.Attach(slog.New(slog.DiscardHandler))
-			e.replay(topic("t", t1), part(t1, 0, -1, 1, dirA, self, 2), flushInterval(c.interval),
+			e.replay(topic("t", t1), part(t1, 0, -1, 1, dirA, self, 2), syncSetting(c.isSynced),
 				&records.ProducerIdsRecord{NextProducerID: 1000})
 			elect := func(leader int32, recovering int8) records.Metadata {
 				r := records.NewPartitionChangeRecord()

@@ -306,7 +306,7 @@ func TestUnfinishedCopyIsFlushedUpToItsLastSegment(t *testing.T) {
 	e.noError(e.dirs.Close(e.epoch))
 	e.disk = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Create, Path: "/b/*-future/*03.log", Before: interrupt})
 	e.open()
-	e.replay(flushInterval("1000")) // otherwise the last segment is flushed too
+	e.replay(syncSetting("false")) // otherwise the last segment is flushed too
 	e.replay(topic("a", t1), topicSetting("a", "segment.bytes", "1048576"), part(t1, 0, self, 0, dirA, self))
 	for range 5 {
 		e.produce(e.get(t1, 0), strings.Repeat("x", 600_000))

@@ -181,8 +181,8 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		} else if !w.set.leavesMinISRUnset() || config.HasOwnMinISR(name) {
 			set("min.insync.replicas", fmt.Sprint(w.set.MinISR))
 		}
-		if interval := w.set.ownFlushInterval(name); interval != "" {
-			set(config.KeyFlushMessages, interval)
+		if isSynced := w.set.ownSyncSetting(name); isSynced != "" {
+			set(config.KeySync, isSynced)
 		}
 		if w.set.Storage {
 			w.configureStorageTopic(&t)

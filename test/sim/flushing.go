@@ -1,7 +1,5 @@
 package sim
 
-import "weir/internal/config"
-
 // optOut says where flushing is turned off in a run that flushes only the safe topic.
 type optOut string
 
@@ -25,13 +23,13 @@ func (s *Settings) flushes(topic string) bool {
 	return s.Flushed || s.OptOut != "" && topic == safeTopic
 }
 
-// ownFlushInterval returns the flush.messages with which a topic is created, or "".
-func (s *Settings) ownFlushInterval(topic string) string {
+// ownSyncSetting returns the weir.sync.enable with which a topic is created, or "".
+func (s *Settings) ownSyncSetting(topic string) string {
 	switch {
 	case s.OptOut == byTopics && !s.flushes(topic):
-		return config.NeverFlush
+		return "false"
 	case s.OptOut == byBrokers && s.flushes(topic):
-		return "1"
+		return "true"
 	}
 	return ""
 }

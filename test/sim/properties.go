@@ -123,7 +123,7 @@ func (s *Settings) setLogKeys(p *properties) {
 		p.set(1024, "replica.fetch.max.bytes")
 	}
 	if !s.Flushed && s.OptOut != byTopics {
-		p.set(config.NeverFlush, config.KeyBrokerFlushMessages)
+		p.set(false, config.KeySync)
 	}
 	if s.Storage {
 		p.set(false, "transaction.partition.verification.enable")

@@ -52,7 +52,7 @@ func (n *Node) configure(o Options, voters string) error {
 		"group.initial.rebalance.delay.ms":     "0",
 		"offsets.topic.num.partitions":         "3",
 		"transaction.state.log.num.partitions": "3",
-		config.KeyBrokerFlushMessages:          config.NeverFlush,
+		config.KeySync:                         "false",
 	}
 	if o.Registry {
 		settings[config.KeyRegistryListener] = n.registryAddr

@@ -176,13 +176,12 @@ func TestDifferentDefaultsAreNamed(t *testing.T) {
 		offsets = title + "a group's offsets do not expire"
 		arrival = title + "retention counts from a record's arrival"
 		aborted = title + "share groups skip aborted records"
-		optsOut = title + "an acknowledged write is on disk, but log.flush.interval.messages=9"
 	)
 	for text, want := range map[string][]string{
 		"": {factor, acks, offsets, arrival, aborted, flushes, minimum},
 
 		"default.replication.factor=1\nlog.flush.interval.messages=9\noffsets.retention.minutes=60": {
-			acks, arrival, aborted, optsOut, minimum,
+			acks, arrival, aborted, flushes, minimum,
 		},
 
 		"min.insync.replicas=2\nweir.acks.one.commit.enable=true\nlog.flush.interval.messages=1": {

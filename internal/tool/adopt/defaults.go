@@ -51,18 +51,11 @@ func (r *Report) checkMinimum(n Node, effective *config.Effective) {
 	}
 }
 
-// checkFlushing reports that writes wait for the disk, or that a setting from Apache Kafka keeps them from it.
+// checkFlushing reports that writes wait for the disk, unless the node's file has a choice about that.
 func (r *Report) checkFlushing(n Node, effective *config.Effective) {
-	const key = config.KeyBrokerFlushMessages
-	if !n.Config.Broker {
-		return
-	}
-	entry, _ := effective.Describe(key)
-	if entry.IsDefault {
+	entry, _ := effective.Describe(config.KeySync)
+	if n.Config.Broker && entry.IsDefault && effective.Long(config.KeyBrokerFlushMessages) != 1 {
 		r.add(Advice, titleDefaults, "a write is acknowledged only once it is on disk, which takes longer on a slow "+
-			"disk; %s=%s restores Kafka's behaviour", key, config.NeverFlush)
-	} else if interval := effective.Long(key); interval > 1 {
-		r.add(Advice, titleDefaults, "an acknowledged write is on disk, but %s=%d turns that off; "+
-			"remove it to lose nothing in a power cut", key, interval)
+			"disk; %s=false restores Kafka's behaviour", config.KeySync)
 	}
 }

@@ -307,7 +307,7 @@ func (l *looker) configs(w *world, names []string) {
 
 func configText(c kmsg.DescribeConfigsResponseResourceConfig) string {
 	switch c.Name { // the two systems have different defaults
-	case "flush.messages", "log.flush.interval.messages", "offsets.retention.minutes", "share.isolation.level":
+	case "offsets.retention.minutes", "share.isolation.level":
 		if c.Source == kmsg.ConfigSourceDefaultConfig {
 			return "the default"
 		}

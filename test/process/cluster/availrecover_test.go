@@ -27,7 +27,7 @@ func TestRecoveryIsToldOf(t *testing.T) {
 	s := hire(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}), Faulty: true,
 		// A broker that flushes recovers all its logs first, because its registration claims every record.
-		Props: map[string]string{"log.flush.interval.messages": "9223372036854775807"},
+		Props: map[string]string{"weir.sync.enable": "false"},
 	})
 	s.Start(t)
 	l := s.burden(t, "recovered", 6)

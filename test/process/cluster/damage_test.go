@@ -30,7 +30,7 @@ func newDamaged(t *testing.T, clean bool) *damaged {
 	t.Helper()
 	props := small()
 	props["log.retention.check.interval.ms"] = "1000"
-	props["log.flush.interval.messages"] = "1000000" // otherwise a replay of the journal undoes the damage
+	props["weir.sync.enable"] = "false" // otherwise a replay of the journal undoes the damage
 	n := testnode.New(t, testnode.Options{Props: props})
 	n.Start(t)
 	createTopic(t, n, "a", 1, nil)

@@ -73,12 +73,12 @@ func TestPowerCutLosesNothingAndWarnsOfNothingByDefault(t *testing.T) {
 func TestOnlyAnUnflushedTopicWaitsAfterAPowerCut(t *testing.T) {
 	t.Parallel()
 	s := startDurableTrio(t)
-	s.topic(t, "fast", 1, -1, "flush.messages=1000000")
+	s.topic(t, "fast", 1, -1, "weir.sync.enable=false")
 	s.must(t, "fast", "x")
 	s.awaitCopies(t, "fast", 3, 3)
 	cutPower(t, s.Nodes...)
 	startTogether(t, s.Nodes[:2]...)
-	s.alter(t, "fast", "flush.messages", "1") // too late for its records
+	s.alter(t, "fast", "weir.sync.enable", "true") // too late for its records
 	s.awaitCopies(t, "first", 3, 2)
 	partitions, err := s.look(t.Context(), "fast")
 	if err != nil || partitions[0].Leader != -1 {

@@ -163,6 +163,7 @@ func moveTo(t *testing.T, n *testnode.Node, topic string, partitions int32, dir 
 func TestMovesUnderLoad(t *testing.T) {
 	n := testnode.New(t, testnode.Options{LogDirs: 2, Props: map[string]string{
 		"log.segment.bytes": "1048576", "log.segment.delete.delay.ms": "0", "log.index.interval.bytes": "1024", "log.flush.interval.messages": "5000",
+		"weir.sync.enable": "false",
 	}})
 	n.Start(t)
 	began, duration := time.Now(), time.Duration(testnode.Rounds(5, 180))*time.Second

@@ -25,7 +25,7 @@ func TestPowerCuts(t *testing.T) {
 	const topic, partitions = "power", 3
 	random := rand.New(rand.NewPCG(testseed.First(t), 0))
 	s := startTrio(t, false)
-	s.place(t, topic, [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}}, "min.insync.replicas=2", "flush.messages=1000000")
+	s.place(t, topic, [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}}, "min.insync.replicas=2", "weir.sync.enable=false")
 	var held []*kgo.Record
 	for round := range testnode.Rounds(2, 50) {
 		awaitLogs(t, s, topic, partitions)

@@ -354,7 +354,11 @@ func zstdByVersion(s *session) {
 
 func acksNone(s *session) {
 	t := s.topic("t")
-	s.create(t, 1, "flush.messages", "1000") // otherwise the record is committed only after the next request
+	if s.node.kafka {
+		s.create(t, 1)
+	} else {
+		s.create(t, 1, "weir.sync.enable", "false") // otherwise the record is committed only after the next request
+	}
 	c := s.dial()
 	var all []byte
 	none := produce(0, part{topic: t, records: plain(kv("k", "v"))})

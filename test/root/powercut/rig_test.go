@@ -40,7 +40,7 @@ type rig struct {
 func newRig(t *testing.T, nodes int) *rig {
 	r := newRigOn(t, nodes, loopfs.Ext4)
 	for _, n := range r.cluster.Nodes {
-		n.SetProp(t, "log.flush.interval.messages", "9223372036854775807")
+		n.SetProp(t, "weir.sync.enable", "false")
 	}
 	return r
 }
