@@ -322,7 +322,7 @@ func (l *Log) Tick(now time.Time) error {
 	nowMs := clock.Millis(now)
 	err := l.flusher.flush(l.flushDue(nowMs), upToOffset)
 	if err == nil && l.AwaitsFlush() && l.view.Load().gone == nil {
-		err = l.SyncRecords()
+		err = l.syncInTurn()
 	}
 	if nowMs < l.deleter.dueMs.Load() {
 		return err

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/config"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/journal"
 	"weir/internal/storage/segment"
@@ -27,6 +29,8 @@ type journalState struct {
 	entered, barred atomic.Bool
 	// written is view.written at the last sync of either kind.
 	written atomic.Int64
+	// markerEnd is the log end after the last append with a transaction marker.
+	markerEnd atomic.Int64
 	// mayBeCut keeps the log out until it has synced its own files. A killed process may have left a truncation
 	// unsynced, and a power cut would then bring back old records where a replay expects none. The journal held no
 	// copy of such a log.
@@ -44,6 +48,15 @@ func (l *Log) syncUpTo(end int64) error {
 	return l.SyncApart(end)
 }
 
+// syncInTurn is like SyncRecords, but does nothing if the journal postpones the log.
+func (l *Log) syncInTurn() error {
+	end := l.LogEnd()
+	if j := l.ChooseJournal(); j != nil && SyncTogether(j, []*Log{l}, journal.FirstTry)[0] {
+		return nil
+	}
+	return l.SyncApart(end)
+}
+
 // ChooseJournal returns the journal that can sync the log's records together with those of other logs, or nil if the
 // log should use SyncApart. It does not touch the disk.
 func (l *Log) ChooseJournal() *journal.Journal {
@@ -54,17 +67,43 @@ func (l *Log) ChooseJournal() *journal.Journal {
 }
 
 // SyncTogether syncs the records of logs for which ChooseJournal has returned j. It leaves out those that the journal
-// declines, and all after an error. SyncApart then syncs them, or returns that error.
-func SyncTogether(j *journal.Journal, logs []*Log) {
-	waiting := make([]journal.Log, 0, len(logs))
-	for _, l := range logs {
+// declines, and all after an error. SyncApart then syncs them, or returns that error. It reports for each log whether
+// the journal has postponed it instead, in which case the caller tries again soon.
+func SyncTogether(j *journal.Journal, logs []*Log, turn journal.Turn) (postponed []bool) {
+	waiting, places := make([]journal.Log, 0, len(logs)), make([]int, 0, len(logs))
+	for i, l := range logs {
 		if l.journal.Journal == j && l.flusher.durableEnd() < l.LogEnd() {
-			waiting = append(waiting, (*journaledLog)(l))
+			waiting, places = append(waiting, (*journaledLog)(l)), append(places, i)
 		}
 	}
+	postponed = make([]bool, len(logs))
 	if len(waiting) > 0 {
-		j.Sync(waiting)
+		for k, isPostponed := range j.Offer(waiting, turn) {
+			postponed[places[k]] = isPostponed
+		}
 	}
+	return postponed
+}
+
+// noteMarkers lets a transaction marker among appended batches, which end at an offset, pass the postponed logs.
+func (l *Log) noteMarkers(batches []byte, end int64) {
+	for len(batches) > 0 {
+		e, rest, err := batch.NextEntry(batches)
+		if err != nil { // the append has checked them
+			return
+		}
+		if b, ok := e.Batch(); ok && b.IsControl() {
+			l.journal.markerEnd.Store(end)
+			return
+		}
+		batches = rest
+	}
+}
+
+// AwaitsMarkerSync reports whether a transaction marker is among the records that are not durable.
+func (l *Log) AwaitsMarkerSync() bool {
+	end := l.journal.markerEnd.Load()
+	return l.flusher.durableEnd() < end && end <= l.LogEnd() // a truncation may have removed it
 }
 
 // SyncApart syncs the log's own files, unless its records are already durable up to an offset.
@@ -130,6 +169,14 @@ func (j *journaledLog) Describe() (folder string, topicID uuid.UUID, isNew bool)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.name, j.identity.topicID, j.identity.topicIDUnsaved || j.identity.unsyncedDir
+}
+
+// Classify implements journal.Log. Offset commits and the states of transactions never wait for other topics.
+func (j *journaledLog) Classify() (topic string, hasMarker bool) {
+	if config.HoldsState(j.topic) {
+		return "", false
+	}
+	return j.topic, (*Log)(j).AwaitsMarkerSync()
 }
 
 // enter returns the view from which a round may copy, or nil. A replay finds a log by its name and its topic id, so

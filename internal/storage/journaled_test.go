@@ -91,7 +91,7 @@ func (e *journaledEnv) appendUnsynced(s spec) {
 
 // offer reports whether a round makes all records durable.
 func (e *journaledEnv) offer() bool {
-	SyncTogether(e.journal, []*Log{e.log})
+	SyncTogether(e.journal, []*Log{e.log}, journal.FirstTry)
 	return !e.log.AwaitsFlush()
 }
 

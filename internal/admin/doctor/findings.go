@@ -111,7 +111,7 @@ func diagnose(c *Cluster) []Finding {
 		out = merge(out, check(c))
 	}
 	rules := slices.Concat(lossRules, warningRules, recordRules, groupRules, clientRules, errorRules,
-		tierNoticeRules, mirrorNoticeRules, rackNoticeRules, runawayRules, syncRules, progressRules)
+		tierNoticeRules, mirrorNoticeRules, rackNoticeRules, runawayRules, syncRules, slowedRules, progressRules)
 	for _, rule := range rules {
 		out = merge(out, rule.check(c))
 	}

@@ -57,6 +57,7 @@ const (
 	RepairLacksSpace  Kind = "repair_lacks_space"
 	TopicFillsDisk    Kind = "topic_fills_disk"
 	SyncsSlow         Kind = "syncs_slow"
+	WritersSlowed     Kind = "writers_slowed"
 
 	CompactionFailed Kind = "compaction_failed"
 	CleanupSuspended Kind = "cleanup_suspended"
@@ -212,6 +213,10 @@ var specs = map[Kind]spec{
 	RepairLacksSpace:  {scope: Topic, message: "a repair waits for disk space", level: slog.LevelWarn},
 	TopicFillsDisk:    warning(Topic, "a nearly full disk refuses a topic that is filling it"),
 	SyncsSlow:         {scope: Broker, message: "writes wait long for a disk", interval: time.Hour},
+	WritersSlowed: {
+		scope: Broker, level: slog.LevelWarn, interval: 10 * time.Minute,
+		message: "a disk cannot sync so many partitions at this rate; slowing the heaviest topics",
+	},
 
 	CompactionFailed: {scope: Topic, message: "a log cannot be compacted; skipping it until it is repaired", level: slog.LevelError, everyLine: true},
 	CleanupSuspended: {scope: Topic, message: "retention and compaction are suspended until the ignored setting is corrected", level: slog.LevelError},

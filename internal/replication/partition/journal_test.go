@@ -30,14 +30,17 @@ type journaledDisk struct {
 	logs    int32
 
 	rounds, ownSyncs atomic.Int32
+	release          chan struct{} // lets one sync of a segment end
 }
 
-func onJournaledDisk(t *testing.T, test func(*journaledDisk)) {
+func onJournaledDisk(t *testing.T, test func(*journaledDisk)) { onPacedDisk(t, journal.Pace{}, test) }
+
+func onPacedDisk(t *testing.T, pace journal.Pace, test func(*journaledDisk)) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &journaledDisk{T: t, fs: errfs.Wrap(memfs.New()), clock: clock.NewManual(start)}
 		var err error
 		d.journal, _, err = journal.Open(journal.Options{
-			FS: d.fs, Dir: "/data", MetadataLog: "/data/metadata", Clock: d.clock, Rand: rng.New(1),
+			FS: d.fs, Dir: "/data", MetadataLog: "/data/metadata", Clock: d.clock, Rand: rng.New(1), Pace: pace,
 			Logger:     slog.New(slog.DiscardHandler),
 			Incomplete: func() error { return nil }, StoreRecoveryPoints: func() error { return nil },
 		})
@@ -47,28 +50,34 @@ func onJournaledDisk(t *testing.T, test func(*journaledDisk)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		release := make(chan struct{})
+		d.release = make(chan struct{})
 		d.fs.Set(errfs.Rule{Op: errfs.Sync, Path: journal.FilePrefix + "*", Before: func() { d.rounds.Add(1) }},
 			errfs.Rule{Op: errfs.Sync, Path: "*.log", Before: func() {
 				d.ownSyncs.Add(1)
-				<-release
+				<-d.release
 			}})
 		defer synctest.Wait()
-		defer close(release)
+		defer d.finishSyncs(0)
+		defer synctest.Wait()
+		defer close(d.release)
 		test(d)
 	})
 }
 
-func (d *journaledDisk) newLeader() *Replica {
+func (d *journaledDisk) newLeader() *Replica { return d.newLeaderOf("t") }
+
+func (d *journaledDisk) newLeaderOf(topic string) *Replica {
 	d.logs++
 	e, cfg := &env{clock: d.clock}, storagetest.Config()
 	cfg.FlushMessages, cfg.SegmentBytes = 1, 1<<30
 	log := storagetest.Open(d, storage.Options{
-		FS: d.fs, Dir: fmt.Sprint("/data/t-", d.logs), Topic: "t", Partition: d.logs, TopicID: uuid.UUID{1, 1},
-		Config: cfg, Clock: d.clock, Journal: d.journal,
+		FS: d.fs, Dir: fmt.Sprint("/data/", topic, "-", d.logs), Topic: topic, Partition: d.logs,
+		TopicID: uuid.UUID{1, 1}, Config: cfg, Clock: d.clock, Journal: d.journal,
 		Evidence: storage.Evidence{HadCleanShutdown: true}, // as for every new log
 	})
-	e.Replica = New(Options{Topic: "t", Self: 1, Log: log, Clock: d.clock, Buffers: new(batch.Pool), Syncer: &d.syncer})
+	e.Replica = New(Options{
+		Topic: topic, Self: 1, Log: log, Clock: d.clock, Buffers: new(batch.Pool), Syncer: &d.syncer,
+	})
 	e.lead(1, 1)
 	return e.Replica
 }

@@ -1,9 +1,11 @@
 package partition
 
 import (
+	"context"
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"weir/internal/base/clock"
 	"weir/internal/storage"
@@ -15,23 +17,39 @@ import (
 // acknowledges its log.
 //
 // Logs with little to sync share a round of their directory's journal. The others sync their own files beside it.
+// A journal that fills faster than its disk can empty it postpones the heaviest topics. Wherever many logs wait, their
+// topics take turns, and a follower leaves them to the Syncer, so that it can fetch its other partitions meanwhile.
 
 // maxSyncs limits the goroutines that sync single logs, for a log directory or a fetcher. More would only wait.
 const maxSyncs = journal.MaxOwnSyncs
+
+const (
+	// maxAwaitedSyncs is the most logs that a journal may decline before SyncAll stops waiting for them.
+	maxAwaitedSyncs = 4 * maxSyncs
+	// postponeFor is the pause before postponed logs are offered again, in which the checkpoint has the disk.
+	postponeFor = 25 * time.Millisecond
+)
 
 // Syncer syncs the logs of leaders in the background. The zero value is ready, and an idle one has no goroutine.
 type Syncer struct {
 	// Delay, if set, is called before each sync with no lock held. A simulated disk takes no time without it.
 	Delay func()
 
-	mu       sync.Mutex
-	together map[*journal.Journal]*syncQueue
-	apart    map[string]*syncQueue // by log directory, so that a hung disk does not hold up the others
+	mu        sync.Mutex
+	together  map[*journal.Journal]*syncQueue
+	postponed map[*journal.Journal]*syncQueue
+	apart     map[string]*apartQueue // by log directory, so that a hung disk does not hold up the others
 }
 
 // syncQueue is guarded by Syncer.mu.
 type syncQueue struct {
-	waiting []*Replica
+	waiting   []*Replica
+	hasWorker bool
+}
+
+// apartQueue is guarded by Syncer.mu.
+type apartQueue struct {
+	waiting topicQueue
 	workers int
 }
 
@@ -52,9 +70,20 @@ func (s *Syncer) enqueue(r *Replica) {
 	defer s.mu.Unlock()
 	q := findQueue(&s.together, j)
 	q.waiting = append(q.waiting, r)
-	if q.workers == 0 {
-		q.workers++
+	if !q.hasWorker {
+		q.hasWorker = true
 		clock.Go(r.clock, func() { s.runTogether(q, j) })
+	}
+}
+
+func (s *Syncer) enqueuePostponed(r *Replica, j *journal.Journal) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q := findQueue(&s.postponed, j)
+	q.waiting = append(q.waiting, r)
+	if !q.hasWorker {
+		q.hasWorker = true
+		clock.Go(r.clock, func() { s.runPostponed(q, j) })
 	}
 }
 
@@ -63,43 +92,60 @@ func (s *Syncer) enqueueApart(r *Replica) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q := findQueue(&s.apart, dir)
-	q.waiting = append(q.waiting, r)
+	q.waiting.push(r)
 	if q.workers < maxSyncs {
 		q.workers++
 		clock.Go(r.clock, func() { s.runApart(q) })
 	}
 }
 
-func findQueue[K comparable](queues *map[K]*syncQueue, key K) *syncQueue {
+func findQueue[K comparable, Q any](queues *map[K]*Q, key K) *Q {
 	if *queues == nil {
-		*queues = map[K]*syncQueue{}
+		*queues = map[K]*Q{}
 	}
 	if (*queues)[key] == nil {
-		(*queues)[key] = new(syncQueue)
+		(*queues)[key] = new(Q)
 	}
 	return (*queues)[key]
 }
 
 func (s *Syncer) runTogether(q *syncQueue, j *journal.Journal) {
-	var covered []int64
-	for replicas := s.take(q, true); replicas != nil; replicas = s.take(q, true) {
-		covered = covered[:0]
-		for _, r := range replicas {
-			covered = append(covered, r.syncRequests.Load())
-		}
-		for i, isSynced := range syncTogether(j, replicas) {
-			if isSynced {
-				s.finish(replicas[i], covered[i])
-			} else {
-				s.enqueueApart(replicas[i])
-			}
+	for replicas := s.takeAll(q, nil); len(replicas) > 0; replicas = s.takeAll(q, nil) {
+		for _, r := range s.offer(j, replicas, journal.FirstTry) {
+			s.enqueuePostponed(r, j)
 		}
 	}
 }
 
-func (s *Syncer) runApart(q *syncQueue) {
-	for replicas := s.take(q, false); replicas != nil; replicas = s.take(q, false) {
-		r := replicas[0]
+// runPostponed keeps the order of each topic's replicas, so that none waits for ever.
+func (s *Syncer) runPostponed(q *syncQueue, j *journal.Journal) {
+	for replicas := s.takeAll(q, nil); len(replicas) > 0; replicas = s.takeAll(q, replicas) {
+		clock.Sleep(context.Background(), replicas[0].clock, postponeFor)
+		replicas = s.offer(j, interleaveTopics(replicas), journal.Retry)
+	}
+}
+
+// offer syncs queued replicas through a journal, or queues them for syncs of their own. It returns the postponed ones.
+func (s *Syncer) offer(j *journal.Journal, replicas []*Replica, turn journal.Turn) (postponed []*Replica) {
+	covered := make([]int64, len(replicas))
+	for i, r := range replicas {
+		covered[i] = r.syncRequests.Load()
+	}
+	for i, outcome := range syncTogether(j, replicas, turn) {
+		switch outcome {
+		case roundSynced:
+			s.finish(replicas[i], covered[i])
+		case roundDeclined:
+			s.enqueueApart(replicas[i])
+		case roundPostponed:
+			postponed = append(postponed, replicas[i])
+		}
+	}
+	return postponed
+}
+
+func (s *Syncer) runApart(q *apartQueue) {
+	for r := s.takeNext(q); r != nil; r = s.takeNext(q) {
 		covered := r.syncRequests.Load()
 		r.syncApart()
 		s.finish(r, covered)
@@ -113,24 +159,29 @@ func (s *Syncer) finish(r *Replica, covered int64) {
 	}
 }
 
-// take returns the next replica or all of them. Nil ends the calling worker.
-func (s *Syncer) take(q *syncQueue, all bool) []*Replica {
+// takeAll appends the waiting replicas to those that the worker still has. An empty result ends the worker.
+func (s *Syncer) takeAll(q *syncQueue, kept []*Replica) []*Replica {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	taken := q.waiting
-	if len(taken) == 0 {
+	kept = append(kept, q.waiting...)
+	clear(q.waiting)
+	q.waiting, q.hasWorker = q.waiting[:0], len(kept) > 0
+	return kept
+}
+
+// takeNext returns the replica whose turn it is. Nil ends the calling worker.
+func (s *Syncer) takeNext(q *apartQueue) *Replica {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := q.waiting.pop()
+	if r == nil {
 		q.workers--
-		return nil
 	}
-	q.waiting = nil
-	if !all && len(taken) > 1 {
-		taken, q.waiting = taken[:1], taken[1:]
-	}
-	return taken
+	return r
 }
 
 // SyncAll syncs the records of replicas side by side. Errors go to Options.Failed, and such a log still reports
-// AwaitsFlush.
+// AwaitsFlush. So does one that would have to wait long, until the Syncer has synced it.
 func SyncAll(c clock.Clock, replicas []*Replica) {
 	type group struct {
 		journal  *journal.Journal
@@ -154,33 +205,62 @@ func SyncAll(c clock.Clock, replicas []*Replica) {
 			apart[i-len(groups)].syncApart()
 			return
 		}
-		var declined []*Replica
-		for k, isSynced := range syncTogether(groups[i].journal, groups[i].replicas) {
-			if !isSynced {
-				declined = append(declined, groups[i].replicas[k])
-			}
-		}
-		clock.All(c, len(declined), maxSyncs, func(k int) { declined[k].syncApart() })
+		syncGroup(c, groups[i].journal, groups[i].replicas)
 	})
 }
 
-// syncTogether syncs replicas through a journal, and reports for each whether the journal has taken it.
-func syncTogether(j *journal.Journal, replicas []*Replica) (synced []bool) {
+// syncGroup is SyncAll for the replicas that have chosen one journal.
+func syncGroup(c clock.Clock, j *journal.Journal, replicas []*Replica) {
+	var declined, later []*Replica
+	for i, outcome := range syncTogether(j, replicas, journal.FirstTry) {
+		switch outcome {
+		case roundSynced:
+		case roundDeclined:
+			declined = append(declined, replicas[i])
+		case roundPostponed:
+			later = append(later, replicas[i])
+		}
+	}
+	if len(declined) > maxAwaitedSyncs {
+		declined, later = nil, append(later, declined...)
+	}
+	for _, r := range later {
+		r.syncer.request(r)
+	}
+	clock.All(c, len(declined), maxSyncs, func(i int) { declined[i].syncApart() })
+}
+
+// roundOutcome is what a round of a journal has done with a log.
+type roundOutcome uint8
+
+const (
+	roundSynced roundOutcome = iota
+	roundDeclined
+	roundPostponed
+)
+
+// syncTogether syncs replicas through a journal, and returns the outcome for each.
+func syncTogether(j *journal.Journal, replicas []*Replica, turn journal.Turn) []roundOutcome {
 	replicas[0].syncer.pause()
 	logs, ends := make([]*storage.Log, len(replicas)), make([]int64, len(replicas))
 	for i, r := range replicas {
 		logs[i] = r.Log()
 		ends[i] = logs[i].LogEnd()
 	}
-	storage.SyncTogether(j, logs)
-	synced = make([]bool, len(replicas))
+	postponed := storage.SyncTogether(j, logs, turn)
+	outcomes := make([]roundOutcome, len(replicas))
 	for i, r := range replicas {
-		synced[i] = logs[i].CommitLimit() >= ends[i]
-		if synced[i] {
+		switch {
+		case logs[i].CommitLimit() >= ends[i]:
+			outcomes[i] = roundSynced
 			r.endSync(logs[i], ends[i], nil)
+		case postponed[i]:
+			outcomes[i] = roundPostponed
+		default:
+			outcomes[i] = roundDeclined
 		}
 	}
-	return synced
+	return outcomes
 }
 
 func (s *Syncer) pause() {

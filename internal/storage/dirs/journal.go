@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"strconv"
 	"time"
 
+	"weir/internal/base/notice"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/space"
 	"weir/internal/storage/checkpoint"
@@ -21,10 +23,17 @@ func (l *loading) openJournal() error {
 		Clock:       o.Clock, Rand: o.Rand, Logger: d.log, Intact: l.sameSession, Pace: o.JournalPace,
 		Incomplete:          d.removeFlushMark,
 		StoreRecoveryPoints: func() error { return d.refresh(checkpoint.RecoveryPointFile) },
+		OnSlowed:            d.reportSlowed,
 	})
 	l.synced = synced
 	d.journal.Store(j)
 	return err
+}
+
+// reportSlowed tells the doctor what the disk can sustain.
+func (d *Dir) reportSlowed(logs int, bytesPerSecond int64) {
+	notice.Report(d.o.Logger, notice.WritersSlowed, strconv.Itoa(int(d.o.NodeID)),
+		"dir", d.Path, "partitions", logs, "bytes_per_second", bytesPerSecond)
 }
 
 // JournalFilled is signaled when CheckpointJournal should be called at once. The directory must be online.

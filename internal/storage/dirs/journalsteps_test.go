@@ -12,6 +12,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/journal"
 )
 
 // valuePrefix begins the value of each record in TestJournalSimulation.
@@ -247,7 +248,7 @@ func (s *simulation) syncTogether(parts []*modelPartition) {
 				logs = append(logs, p.log)
 			}
 		}
-		storage.SyncTogether(d.journal.Load(), logs)
+		storage.SyncTogether(d.journal.Load(), logs, journal.FirstTry)
 	}
 }
 

@@ -74,20 +74,24 @@ func (w *writer) findDue() *plan {
 
 // flushMembers takes one log at a time, so that a round waits for at most one other sync, unless space runs short.
 func (j *Journal) flushMembers(ctx context.Context, c *plan) error {
+	defer j.beginPacing(len(c.members))()
 	for rest := c.members; len(rest) > 0; {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		n := 1
-		if j.pressed.Load() {
+		n, used := 1, j.pacing.used.Load()
+		if j.pressed.Load() || j.isAhead(used, leadToHurry) {
 			n = min(len(rest), MaxOwnSyncs)
 		}
+		// The other files take several more syncs, and the log asks a later checkpoint for them.
+		all := c.isOld && !j.isAhead(used, leadToSkipIndexes)
 		errs := make([]error, n)
-		clock.All(j.o.Clock, n, n, func(i int) { errs[i] = j.flushMember(rest[i], c.isOld) })
+		clock.All(j.o.Clock, n, n, func(i int) { errs[i] = j.flushMember(rest[i], all) })
 		if err := errors.Join(errs...); err != nil {
 			return err
 		}
 		rest = rest[n:]
+		j.pacing.flushed.Add(int64(n))
 	}
 	return nil
 }

@@ -5,7 +5,8 @@
 // unclean stop, Open writes the copies back to where they belong, before any log is recovered.
 //
 // The journal may decline any log: one with much to sync, or all of them when it is full. Such a log syncs its own
-// files. So nothing waits for a checkpoint, and a bulk load is written once.
+// files, so a bulk load is written once. Thousands of logs cannot afford that. So if they fill the journal faster than
+// a checkpoint empties it, the heaviest topics wait before it is full; see pacing.go.
 //
 // # What keeps a replay right
 //

@@ -30,6 +30,7 @@ type file struct {
 	members      map[Log]*member
 	order        []*member // so that a simulation repeats
 	declarations int32
+	topicBytes   map[string]int64 // of the copies; nil while the file is released
 }
 
 // member is a log with entries in a file.

@@ -48,13 +48,16 @@ type Options struct {
 	Incomplete func() error
 	// StoreRecoveryPoints is called when a checkpoint has flushed its logs.
 	StoreRecoveryPoints func() error
-	Pace                Pace
+	// OnSlowed, if set, is called after a checkpoint that has made writers wait, with the rate that it has allowed.
+	OnSlowed func(logs int, bytesPerSecond int64)
+	Pace     Pace
 }
 
 // Pace fits checkpoints into the short runs of a simulation. A broker uses the zero value.
 type Pace struct {
-	Bytes int64         // a checkpoint begins when a file holds this much
-	Age   time.Duration // or something this old
+	Bytes    int64         // a checkpoint begins when a file holds this much
+	Age      time.Duration // or something this old
+	ManyLogs int64         // a checkpoint of this many logs sets the pace of the rounds
 }
 
 func (o *Options) filePath(i int) string { return filepath.Join(o.Dir, fmt.Sprint(FilePrefix, i)) }
@@ -63,6 +66,9 @@ func (o *Options) filePath(i int) string { return filepath.Join(o.Dir, fmt.Sprin
 type Log interface {
 	// Describe returns the folder's name, the topic id, and whether those may not be on disk yet.
 	Describe() (folder string, topicID uuid.UUID, isNew bool)
+	// Classify returns the topic that the records count against, or "" if they must never be postponed. It also reports
+	// whether a transaction marker is among those that are not durable.
+	Classify() (topic string, hasMarker bool)
 	// ReadTail fills in the records that are not durable. It reports false if the log has to sync them itself.
 	ReadTail(t *Tail) bool
 	// FindSynced returns the active segment, and the offset up to which the log has synced its own files.
@@ -90,6 +96,7 @@ type Journal struct {
 	ownSyncs chan struct{}
 	filled   chan struct{} // wakes the checkpoints
 	pressed  atomic.Bool   // the active file has filled up during a checkpoint
+	pacing   pacing
 
 	waits, waited atomic.Int64 // see Waits
 
@@ -110,7 +117,14 @@ type requests struct {
 	voids  []void
 	chores []func() error
 	synced []Log
-	tails  []Log
+	offers []*offer
+}
+
+// offer is one call of Offer.
+type offer struct {
+	logs      []Log
+	turn      Turn
+	postponed []bool // for each log; nil if there is none
 }
 
 type void struct {
@@ -120,12 +134,23 @@ type void struct {
 }
 
 // Sync makes the records of logs durable, as far as the journal takes them. It calls MarkDurable for those.
-func (j *Journal) Sync(logs []Log) {
+func (j *Journal) Sync(logs []Log) { j.Offer(logs, Now) }
+
+// Offer is like Sync, but may postpone logs; see pacing.go. It reports that for each, or returns nil if there is none.
+// The caller offers those again soon, because syncs of their own would slow the checkpoint that they wait for.
+func (j *Journal) Offer(logs []Log, turn Turn) (postponed []bool) {
 	defer j.countWait(j.o.Clock.Now())
+	o := &offer{logs: logs, turn: turn}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.next.tails = append(j.next.tails, logs...)
+	if len(logs) > 0 {
+		j.next.offers = append(j.next.offers, o)
+	}
 	j.awaitRoundLocked()
+	if j.failed != nil { // the round may still be running
+		return nil
+	}
+	return o.postponed
 }
 
 // SyncApart runs a sync of a log's own files, once the disk is not crowded with those.

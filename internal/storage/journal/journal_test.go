@@ -23,6 +23,7 @@ type fakeLog struct {
 }
 
 func (*fakeLog) Describe() (string, uuid.UUID, bool)      { return "t-0", uuid.UUID{1}, false }
+func (*fakeLog) Classify() (string, bool)                 { return "t", false }
 func (l *fakeLog) FindSynced() (base, end int64, ok bool) { return 0, l.flushed, true }
 func (l *fakeLog) MarkDurable(end int64)                  { l.durable = end }
 

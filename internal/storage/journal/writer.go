@@ -28,6 +28,7 @@ type writer struct {
 	copied int // how many of those are in blocks that have been written
 	seen   map[Log]bool
 	tail   Tail
+	share  int64 // see findShare; 0 until it is needed
 }
 
 type taken struct {
@@ -52,6 +53,7 @@ func (w *writer) runRound(work requests) error {
 	if w.active == nil {
 		return nil
 	}
+	w.j.pacing.used.Store(w.active.used)
 	if err := errors.Join(w.other.sync(), w.active.sync()); err != nil {
 		return err
 	}
@@ -125,7 +127,7 @@ func closeFiles(files ...*file) {
 }
 
 func (w *writer) writeEntries(work requests) error {
-	if len(work.synced)+len(work.tails) == 0 {
+	if len(work.synced)+len(work.offers) == 0 {
 		return nil
 	}
 	if err := w.create(); err != nil {
@@ -133,9 +135,9 @@ func (w *writer) writeEntries(work requests) error {
 	}
 	w.switchIfFull()
 	w.start, w.block = max(w.active.used, int64(headerLen)), w.block[:0]
-	err := w.visitOnce(work.synced, w.addSynced)
+	err := w.addAllSynced(work.synced)
 	if err == nil {
-		err = w.visitOnce(work.tails, w.addTail)
+		err = w.addOffers(work.offers)
 	}
 	if err != nil && !isShortage(err) {
 		return err
@@ -143,18 +145,47 @@ func (w *writer) writeEntries(work requests) error {
 	return w.writeBlock()
 }
 
-func (w *writer) visitOnce(logs []Log, visit func(Log) error) error {
+func (w *writer) addAllSynced(logs []Log) error {
 	defer clear(w.seen)
 	for _, log := range logs {
 		if w.seen[log] {
 			continue
 		}
 		w.seen[log] = true
-		if err := visit(log); err != nil {
+		if err := w.addSynced(log); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (w *writer) addOffers(offers []*offer) error {
+	defer clear(w.seen)
+	w.share = 0
+	for _, o := range offers {
+		for i, log := range o.logs {
+			if w.seen[log] {
+				continue
+			}
+			if w.mustPostpone(log, o.turn) {
+				w.postpone(o, i)
+				continue
+			}
+			w.seen[log] = true
+			if err := w.addTail(log); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (w *writer) postpone(o *offer, i int) {
+	if o.postponed == nil {
+		o.postponed = make([]bool, len(o.logs))
+	}
+	o.postponed[i] = true
+	w.j.pacing.hasPostponed.Store(true)
 }
 
 // switchIfFull hands a full file to the checkpoints. While they are busy with the other one, it goes on filling.
@@ -199,6 +230,8 @@ func (w *writer) addTail(log Log) error {
 		rest = rest[run.Len:]
 	}
 	w.taken = append(w.taken, taken{log, t.End})
+	topic, _ := log.Classify()
+	w.active.topicBytes[topic] += int64(len(t.Bytes))
 	return nil
 }
 
@@ -247,6 +280,7 @@ func (w *writer) beginBlock() error {
 		}
 		w.generation++
 		f.generation, f.before, f.token = w.generation, w.other.used, w.o.ownToken()
+		f.topicBytes = map[string]int64{}
 		w.block = f.header.appendTo(w.block)
 	}
 	if f.since.IsZero() {
