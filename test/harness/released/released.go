@@ -14,7 +14,7 @@ import (
 
 // Last is the commit of the last release. The Makefile reads this line, and the test of the deb's upgrade
 // (test/root/deploy/testdata) names the commit too.
-const Last = "49e06831"
+const Last = "a66a74d0"
 
 // Source returns a directory with the release's files: those below paths, or all.
 func Source(t *testing.T, paths ...string) string {

@@ -40,7 +40,7 @@ func TestReleasedDirectoriesOpenWhole(t *testing.T) {
 				t.Run(r.commit+"/"+f.name()+"-rebooted", func(t *testing.T) {
 					r.skipVariantOfOldRelease(t)
 					t.Parallel()
-					f.restore(t, testnode.Binary(t)).openAndContinue(t, false)
+					f.restore(t, testnode.Binary(t)).openAndContinue(t, r.hasFormat9())
 				})
 			}
 		}

@@ -68,10 +68,18 @@ var format8Features = []feature{
 	{"topic-uses", release.writeTopicUses, map[string]use{"topic-uses": release.continueWatching}},
 }
 
+var format9Features = []feature{
+	{"journals", release.writeJournals, map[string]use{
+		"journal-killed":    release.openKilledJournal,
+		"journal-power-cut": release.openJournalAfterPowerCut,
+	}},
+	{"requirements", release.writeRequirements, map[string]use{"requirements": release.enforceRequirements}},
+}
+
 // featuresByFormat lists each feature under the format version that introduced it.
 var featuresByFormat = [...][]feature{
 	3: format3Features, 4: format4Features, 5: format5Features, 6: format6Features, 7: format7Features,
-	8: format8Features,
+	8: format8Features, 9: format9Features,
 }
 
 func (r release) features() []feature { return slices.Concat(featuresByFormat[:r.format+1]...) }
@@ -120,6 +128,9 @@ func (r release) recordFeatures(t *testing.T) {
 
 func (r release) expectFacts(t *testing.T, name string, got facts) {
 	for _, line := range r.readLines(t, name) {
+		if name == "restore-finished.txt" && !r.hasFormat6() && !strings.HasPrefix(line, unfinishedPrefix) {
+			continue // see finishRestores
+		}
 		if !slices.Contains(got, line) {
 			t.Errorf("%s: no longer found: %s", r.testdata(name), line)
 		}

@@ -46,6 +46,9 @@ const (
 	moving      layout = "moving"
 	bounded     layout = "boundaries"
 	watched     layout = "topic-uses"
+	journaled   layout = "journal"
+	powerCut    layout = "power-cut"
+	requiring   layout = "requirements"
 )
 
 func (r release) fixtures() (all []fixture) {

@@ -16,7 +16,7 @@ const firstSegment = "00000000000000000000.log"
 func (r release) writeLoss(t *testing.T, binary string) {
 	c := fixture{release: r, layout: lostTail, killed: true}.newCluster(t, binary)
 	s := c.start(t)
-	s.createTopic("events", 1, nil)
+	s.createTopic("events", 1, map[string]*string{"flush.messages": new("1000")}) // turns the syncs of 0.9 off
 	s.produce(s.client, "events", "kept", []byte("v"))
 	segment := c.findFirstSegment(t, "events-0")
 	flushed, err := os.ReadFile(segment)

@@ -27,6 +27,7 @@ var releases = []release{
 	{commit: "afc371a1", format: 6},
 	{commit: "03b32e28", format: 7},
 	{commit: "49e06831", format: 8},
+	{commit: "a66a74d0", format: 9},
 }
 
 func lastRelease() release { return releases[len(releases)-1] }
@@ -50,6 +51,9 @@ func (r release) hasFormat6() bool { return r.format >= 6 }
 
 // hasFormat7 reports whether the release stores drains, and records of the throttles that weir move has set.
 func (r release) hasFormat7() bool { return r.format >= 7 }
+
+// hasFormat9 reports whether the release syncs every record through a journal, and has topics that require schemas.
+func (r release) hasFormat9() bool { return r.format >= 9 }
 
 // skipVariantOfOldRelease keeps -short from growing by every variant of a test with each release.
 func (r release) skipVariantOfOldRelease(t *testing.T) {

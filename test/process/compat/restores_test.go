@@ -54,12 +54,12 @@ func (r release) writeUnfinishedRestores(t *testing.T, binary string) {
 
 func (r release) finishRestores(t *testing.T, binary string) facts {
 	s := fixture{release: r, layout: restoring}.restore(t, binary).start(t)
-	if !r.hasFormat6() { // its holds are offsets, which the last release must finish
+	if !r.hasFormat6() { // its holds are offsets, which only release 0.8 can finish
 		out := testnode.Weir(t, "", "restore", "--finish", "--execute", "--yes", "-b", s.node.Addr)
 		if out.Code != 1 || !strings.Contains(out.Stderr, "run this command with Weir 0.8") {
 			t.Fatalf("got %+v", out)
 		}
-		s.cluster.binary = released.Binary(t)
+		return s.unfinishedState()
 	}
 	return s.finishRestore()
 }
@@ -76,11 +76,19 @@ var (
 	leaderEpoch          = regexp.MustCompile(` epoch=\d+`)
 )
 
-// finishRestore returns the restored state, and the topics' settings before and after weir restore --finish.
-func (s *session) finishRestore() (f facts) {
+const unfinishedPrefix = "unfinished: "
+
+// unfinishedState returns the restored records, and the topics' settings before weir restore --finish.
+func (s *session) unfinishedState() (f facts) {
 	for _, line := range slices.DeleteFunc(s.topicState(), topicIDOrBookkeeping.MatchString) {
-		f.addf("unfinished: %s", leaderEpoch.ReplaceAllString(line, ""))
+		f = append(f, unfinishedPrefix+leaderEpoch.ReplaceAllString(line, ""))
 	}
+	return f
+}
+
+// finishRestore returns the restored state, and the topics' settings before and after weir restore --finish.
+func (s *session) finishRestore() facts {
+	f := s.unfinishedState()
 	for range 2 { // after a rebuild by 0.8 or earlier, the first run only gives share groups their positions
 		s.runTool("restore --finish --execute --yes")
 	}
@@ -113,7 +121,7 @@ func TestRestoreIntoReleasedBroker(t *testing.T) {
 		}
 	}
 	dir := testnode.TempDir(t)
-	run(old, "topic create t -c retention.ms=7777777 -c delete.retention.ms=0", "")
+	run(old, "topic create t --yes -c retention.ms=7777777 -c delete.retention.ms=0", "")
 	for _, value := range []string{"a", "b", "c"} {
 		run(old, "produce t "+value, "")
 		run(old, "backup --to "+dir, "")

@@ -113,7 +113,6 @@ func startLoad(t *testing.T, c *testnode.Cluster) upgradeLoad {
 		Client: c.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.StopProducerOnDataLossDetected()).Opts(),
 		Writers: []load.Writer{
 			{Sync: true},
-			// On the last release, the leader acknowledges these writes alone.
 			{Plain: true, Options: []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck())}},
 			{TransactionalID: "transactional", AbortEvery: 2},
 		},

@@ -47,8 +47,7 @@ func (c client) hasAcksOne() bool {
 	return c.Library == gauge.Sarama && c.writes() && c.Role != transactions
 }
 
-// mayLose reports whether Apache Kafka or the last release can lose the client's records.
-// This tree can only with acks=0.
+// mayLose reports whether Apache Kafka can lose the client's records. Weir can only with acks=0.
 func (c client) mayLose() bool { return c.hasAcksOne() || c.Role == acksZero }
 
 type partition struct {

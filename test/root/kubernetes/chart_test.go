@@ -113,10 +113,7 @@ func upgradeReleasedChart(r *release) {
 		r.checkEqual("cluster id, brokers, topic id and claims", before, identify())
 		r.awaitCertificate(cert)
 	}
-	r.checkRefusal("the Jobs read the pods' metrics", "--set=image="+currentImage)
-	r.step("upgrade", func() {
-		r.must(r.upgrade(`--set=config.weir\.metrics\.anonymous\.enable=true,image=` + currentImage))
-	})
+	r.step("upgrade", func() { r.must(r.upgrade("--set=image=" + currentImage)) })
 	checkRelease(currentImage)
 	r.stepInPlace("renew the certificate", func() {
 		cert = r.issueCertificate(cert.Leaf.DNSNames...)

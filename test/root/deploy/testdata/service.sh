@@ -44,7 +44,7 @@ use_both_disks() {
 
 upgrade() {
   quietly dpkg -i released.deb
-  prints 49e0683 weir version
+  prints a66a74d weir version
   configure num.partitions=2
   format
   quietly systemctl enable --now weir

@@ -17,6 +17,7 @@ config:
   listener.name.client.scram-sha-512.sasl.jaas.config: org.apache.kafka.common.security.scram.ScramLoginModule required;
   authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
   super.users: User:admin;User:CN=weir
+  weir.metrics.anonymous.enable: true # the Jobs read the pods' metrics
 extraEnv:
   - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
 extraVolumes:
