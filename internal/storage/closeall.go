@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/storage/checkpoint"
 )
@@ -13,6 +14,12 @@ import (
 // manyLogs is from how many logs on their volume is synced as a whole. With fewer the files are synced one by one: a
 // sync of the volume also waits for what others have written there.
 const manyLogs = 500
+
+// parallelSyncs lets the file system commit the files of several logs in one step.
+const parallelSyncs = 32
+
+// errVolumeUnsynced stands for any error of vfs.FS.SyncVolume, after which each file's own sync has to decide.
+var errVolumeUnsynced = errors.New("the volume cannot be synced as a whole")
 
 // CloseAll closes logs whose directories stand in dir, as Close does each; threads of them are worked on at a time. Of
 // many logs it syncs the volume two or three times instead of several files of each: with thousands of logs that is what
@@ -27,24 +34,30 @@ func CloseAll(fsys vfs.FS, dir string, logs []*Log, threads int) error {
 
 // together is CloseAll of many logs.
 func (c *closing) together(logs []*Log) error {
-	fsys, dir := c.fs, c.dir
-	if err := fsys.SyncVolume(dir); errors.Is(err, errors.ErrUnsupported) {
-		return c.each(len(logs), func(i int) error { return logs[i].Close() })
-	} else if err != nil {
-		for _, l := range logs {
-			l.Abandon()
-		}
-		return diskError(dir, "close", err)
+	if err := c.fs.SyncVolume(c.dir); err != nil {
+		return c.apart(logs)
 	}
 	for _, l := range logs {
 		l.flushMu.Lock()
-		defer l.flushMu.Unlock()
 	}
 	err := c.run(logs)
+	isUndecided := errors.Is(err, errVolumeUnsynced)
 	for _, l := range logs {
-		err = errors.Join(err, l.drop())
+		if !isUndecided {
+			err = errors.Join(err, l.drop())
+		}
+		l.flushMu.Unlock()
+	}
+	if isUndecided {
+		return c.apart(logs)
 	}
 	return err
+}
+
+// apart closes many logs without a sync of their volume.
+func (c *closing) apart(logs []*Log) error {
+	c.threads = clock.Parallelism(logs[0].clock, max(c.threads, parallelSyncs))
+	return c.each(len(logs), func(i int) error { return logs[i].Close() })
 }
 
 // closing is CloseAll at work. The logs' flushMu is held.
@@ -79,7 +92,7 @@ func (c *closing) run(logs []*Log) error {
 		return err
 	}
 	if err := c.fs.SyncVolume(c.dir); err != nil {
-		return diskError(c.dir, "close", err)
+		return errVolumeUnsynced
 	}
 	// The staged files are complete on disk: now they may take the place of the old ones.
 	renamed := false
@@ -93,7 +106,7 @@ func (c *closing) run(logs []*Log) error {
 	}
 	if renamed {
 		if err := c.fs.SyncVolume(c.dir); err != nil {
-			return diskError(c.dir, "close", err)
+			return errVolumeUnsynced
 		}
 	}
 	for i, w := range works {

@@ -71,13 +71,11 @@ func checkClosed(t *testing.T, fsys vfs.FS, partition, epochs int) {
 
 func TestCloseAllSurvivesPowerCut(t *testing.T) {
 	epochs := []int{1, 2, 3, 200}
-	for _, unsupported := range []bool{false, true} {
-		t.Run(fmt.Sprintf("unsupported=%v", unsupported), func(t *testing.T) {
+	for skip := range 4 { // the volume is synced three times
+		t.Run(fmt.Sprintf("another program's error after %d syncs", skip), func(t *testing.T) {
 			mem := memfs.New()
 			faulty := errfs.Wrap(mem)
-			if unsupported {
-				faulty.Set(errfs.Rule{Op: errfs.SyncAll, Err: errors.ErrUnsupported})
-			}
+			faulty.Set(errfs.Rule{Op: errfs.SyncAll, Skip: skip, Err: syscall.EIO})
 			logs := crowd(t, faulty, epochs...)
 			if err := (&closing{fs: faulty, dir: "/data", threads: 2}).together(logs); err != nil {
 				t.Fatal(err)
@@ -102,7 +100,8 @@ func TestCloseAllFails(t *testing.T) {
 		faulty := errfs.Wrap(memfs.New())
 		logs := crowd(t, faulty, 2, 200)
 		before := []int64{logs[0].RecoveryPoint(), logs[1].RecoveryPoint()}
-		faulty.Set(errfs.Rule{Op: errfs.SyncAll, Skip: skip, Err: syscall.EIO})
+		faulty.Set(errfs.Rule{Op: errfs.SyncAll, Skip: skip, Err: syscall.EIO},
+			errfs.Rule{Op: errfs.Sync, Err: syscall.EIO})
 		err := (&closing{fs: faulty, dir: "/data", threads: 2}).together(logs)
 		var disk *DiskError
 		if !errors.As(err, &disk) {

@@ -54,8 +54,7 @@ func (f *FileLimiter) opened(s *segment.Segment) {
 		return
 	}
 	for _, victim := range f.admit(s) {
-		// The files of a victim were only read or are written through: closing
-		// loses nothing, and an error of it shows again at the next use.
+		// A victim's next sync reads its unsynced writes back, and so finds any that this error stands for.
 		_ = victim.CloseHandles()
 	}
 }

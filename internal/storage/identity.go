@@ -1,10 +1,13 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
@@ -118,14 +121,12 @@ func (l *Log) IsNew() bool {
 // their next flush sees to it.
 func SyncNewLogs(fsys vfs.FS, dir string, logs []*Log) error {
 	if len(logs) >= manyNewLogs {
-		if err := syncNewTogether(fsys, dir, logs); !errors.Is(err, errors.ErrUnsupported) {
+		if err := syncNewTogether(fsys, dir, logs); !errors.Is(err, errVolumeUnsynced) {
 			return err
 		}
 	}
-	for _, l := range logs {
-		if err := l.identity.install(l.identity.save); err != nil {
-			return err
-		}
+	if err := saveTopicIDs(logs); err != nil {
+		return err
 	}
 	if err := fsys.SyncDir(dir); err != nil {
 		return diskError(dir, "create", syncError(err))
@@ -136,12 +137,24 @@ func SyncNewLogs(fsys vfs.FS, dir string, logs []*Log) error {
 	return nil
 }
 
+// saveTopicIDs takes several logs at a time, and begins no more after an error.
+func saveTopicIDs(logs []*Log) error {
+	for group := range slices.Chunk(logs, parallelSyncs) {
+		errs := make([]error, len(group))
+		clock.All(group[0].clock, len(group), clock.Parallelism(group[0].clock, parallelSyncs), func(i int) {
+			errs[i] = group[i].identity.install(group[i].identity.save)
+		})
+		if err := cmp.Or(errs...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // syncNewTogether is SyncNewLogs of many logs.
 func syncNewTogether(fsys vfs.FS, dir string, logs []*Log) error {
-	if err := fsys.SyncVolume(dir); errors.Is(err, errors.ErrUnsupported) {
-		return err
-	} else if err != nil {
-		return diskError(dir, "create", syncError(err))
+	if err := fsys.SyncVolume(dir); err != nil {
+		return errVolumeUnsynced
 	}
 	// What was staged is complete on disk.
 	for _, l := range logs {
@@ -150,7 +163,7 @@ func syncNewTogether(fsys vfs.FS, dir string, logs []*Log) error {
 		}
 	}
 	if err := fsys.SyncVolume(dir); err != nil {
-		return diskError(dir, "create", syncError(err))
+		return errVolumeUnsynced
 	}
 	for _, l := range logs {
 		l.identity.markSynced(l.TopicID(), true)

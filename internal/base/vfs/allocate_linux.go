@@ -31,9 +31,9 @@ func CanAllocate(f File, size int64) (bool, error) {
 	err := allocateBriefly(f, fd, size)
 	if OutOfSpace(err) {
 		// XFS holds space beyond the ends of growing files, up to their size. It gives up only that of clean files.
-		if err = unix.Syncfs(fd); err == nil {
-			err = allocateBriefly(f, fd, size)
-		}
+		// An error of this sync may be another program's. If it is ours, the syncs that we rely on report it too.
+		_ = unix.Syncfs(fd)
+		err = allocateBriefly(f, fd, size)
 	}
 	if OutOfSpace(err) {
 		return false, nil

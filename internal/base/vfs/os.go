@@ -5,15 +5,18 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 // OS is the machine's file system.
-func OS() FS { return osFS{} }
+func OS() FS { return osFS{volumes: new(sync.Map)} }
 
-type osFS struct{}
+type osFS struct {
+	volumes *sync.Map // what SyncVolume needs, by the path of each locked directory
+}
 
 // OSFile is what OS opens: an *os.File, with its descriptor for sendfile(2).
 type OSFile struct{ f *os.File }
@@ -66,7 +69,7 @@ func (osFS) SyncDir(name string) error {
 }
 
 // lockFile opens name and write-locks all of it with the given fcntl command.
-func lockFile(name string, command int) (io.Closer, error) {
+func lockFile(name string, command int) (*os.File, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, FileMode)
 	if err != nil {
 		return nil, err

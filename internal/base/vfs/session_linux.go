@@ -14,37 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errorsSeen is the Linux version from which syncfs(2) reports writes that failed.
-const errorsSeenMajor, errorsSeenMinor = 5, 8
-
-func (osFS) SyncVolume(name string) error {
-	if !kernelAtLeast(errorsSeenMajor, errorsSeenMinor) {
-		return errors.ErrUnsupported
-	}
-	d, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	err = unix.Syncfs(int(d.Fd()))
-	if err != nil {
-		err = &fs.PathError{Op: "syncfs", Path: name, Err: err}
-	}
-	return errors.Join(err, d.Close())
-}
-
-// kernelAtLeast compares the running kernel's version; false when it cannot be read.
-func kernelAtLeast(major, minor int) bool {
-	var uts unix.Utsname
-	if unix.Uname(&uts) != nil {
-		return false
-	}
-	var a, b int
-	if n, _ := fmt.Sscanf(unix.ByteSliceToString(uts.Release[:]), "%d.%d", &a, &b); n != 2 {
-		return false
-	}
-	return a > major || a == major && b >= minor
-}
-
 // bootIDFile holds a random id of this run of the kernel.
 const bootIDFile = "/proc/sys/kernel/random/boot_id"
 

@@ -50,10 +50,10 @@ type FS interface {
 	SetModTime(name string, t time.Time) error
 	// SyncDir makes the names in a directory (created, renamed, removed) survive a power cut.
 	SyncDir(name string) error
-	// SyncVolume makes everything on the volume that holds name survive a power cut, bytes and names, whoever wrote it:
-	// for many files it is far cheaper than to sync each. errors.ErrUnsupported where it cannot be had, or would not
-	// tell that a write has failed.
-	SyncVolume(name string) error
+	// SyncVolume makes all bytes and names survive a power cut that were written on the volume of dir since this FS
+	// took a Lock in dir. For many files it is far cheaper than to sync each. An error says nothing about the caller's
+	// files, because it may be another program's, or the volume may offer no such sync. The caller then syncs each file.
+	SyncVolume(dir string) error
 	// Session names the time for which what was written below dir stays readable although it was not synced: until the
 	// machine stops or the volume is unmounted. Two equal answers, one before a process died and one after, say that no
 	// write of that process was lost. "" where that cannot be told, as on a volume of another machine.
@@ -73,7 +73,8 @@ type File interface {
 	io.Closer
 	// Truncate cuts the file, or grows it with zeros.
 	Truncate(size int64) error
-	// Sync makes the content written so far survive a power cut.
+	// Sync makes the content written so far survive a power cut. It may miss a write that has failed while nobody had
+	// the file open; see Written.
 	Sync() error
 	// StartWriteback begins to write the first n bytes to the disk, where the system allows that. It promises nothing,
 	// and the next Sync reports a write that fails later.

@@ -447,7 +447,7 @@ func TestReplayOfManyLogsIsDurable(t *testing.T) {
 		}
 		m.powerOff()
 		err := m.tryStart(errfs.Rule{Op: errfs.SyncAll, Err: refusal})
-		if (err != nil) != errors.Is(refusal, syscall.EIO) {
+		if err != nil {
 			t.Errorf("the volume's sync returns %v, and the start %v", refusal, err)
 		}
 		m.cutPower()

@@ -26,8 +26,8 @@ func (w *syncList) sync(o *Options) error {
 	files := slices.Compact(slices.Sorted(slices.Values(w.files)))
 	folders := slices.Compact(slices.Sorted(slices.Values(w.folders)))
 	if len(files) >= manyFiles {
-		if err := o.FS.SyncVolume(o.Dir); !errors.Is(err, errors.ErrUnsupported) {
-			return judgeSync(err)
+		if err := o.FS.SyncVolume(o.Dir); err == nil { // otherwise each file's own sync decides
+			return nil
 		}
 	}
 	var g errgroup.Group

@@ -31,8 +31,8 @@
 //
 // # Files and handles
 //
-// A Segment opens its files when it first needs them. CloseHandles lets go of them and costs nothing but the reopening
-// later; Options.Opened tells the owner that a segment has just opened a file, so that it can keep a limit over all
+// A Segment opens its files when it first needs them. CloseHandles lets go of them without a sync (see writes.go).
+// Options.Opened tells the owner that a segment has just opened a file, so that it can keep a limit over all
 // segments. A vfs.Region given by Read keeps its file readable after CloseHandles, Close, Rename and Delete. The
 // directory may be renamed at any time (Dir.Rename): whoever opens a file just then waits for that.
 //

@@ -27,6 +27,7 @@ type handle struct {
 	gone    bool // closed for good; guarded by mu
 	// syncErr is the first failed fsync, which every later sync returns.
 	syncErr atomic.Pointer[error]
+	writes  writes
 
 	// mu is held for opening, closing and renaming. Taken after every other lock of the segment, and before the directory's.
 	mu     sync.Mutex
@@ -229,8 +230,13 @@ func (h *handle) writeAt(p []byte, off int64, create bool) error {
 	}
 	defer f.Release()
 	defer h.dirty.Store(true)
-	_, err = f.File().WriteAt(p, off)
-	return err
+	if _, err := f.File().WriteAt(p, off); err != nil {
+		return err
+	}
+	if h.role == logFile || h.role == txnIndexFile { // lookups notice damage in the other indexes, which are rebuilt
+		h.writes.add(f, p, off)
+	}
+	return nil
 }
 
 // truncate cuts the file and marks it dirty.
@@ -240,6 +246,11 @@ func (h *handle) truncate(size int64) error {
 		return err
 	}
 	defer f.Release()
+	if err := h.writes.truncate(f, size); errors.Is(err, vfs.ErrLostWrite) {
+		return h.failSyncs(err)
+	} else if err != nil {
+		return err
+	}
 	defer h.dirty.Store(true)
 	return f.File().Truncate(size)
 }
@@ -268,7 +279,7 @@ func (h *handle) sync() error {
 	h.dirty.Store(false)
 	f, err := h.acquire(false)
 	if err == nil {
-		err = errors.Join(f.File().Sync(), f.Release())
+		err = errors.Join(h.writes.sync(f), f.Release())
 		if err != nil && h.suffixNow() != SuffixCleaned { // the cleaner discards its output after any error
 			err = h.failSyncs(err)
 		}

@@ -185,6 +185,7 @@ func (s *Segment) ReplaceAborted(txns []AbortedTxn) error {
 	if err := x.h.at(func(path string) error { return vfs.WriteFileAtomic(s.fs, path, raw) }); err != nil {
 		return err
 	}
+	x.h.writes.forget()
 	defer x.summary.Store(&summary) // once readers no longer get the old file
 	return x.h.close()
 }
@@ -217,5 +218,6 @@ func (s *Segment) Overwrite(pos int64, right []byte) error {
 	defer s.first.Store(nil) // both may have been read from the damaged bytes
 	defer s.hidden.Store(nil)
 	defer s.forgetIntact()
+	s.log.writes.forget() // they may include the damaged bytes, and the caller's scan checks the others
 	return s.keepAgeLocked(func() error { return s.log.writeAt(right, pos, false) })
 }

@@ -1,0 +1,40 @@
+package vfs_test
+
+import (
+	"bytes"
+	"os"
+	"testing"
+
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
+)
+
+func TestWrittenFindsEachChangeThatATruncationKeeps(t *testing.T) {
+	const piece, size, cut = 1 << 20, 10 << 20, 5<<20 + 7
+	for changed, isLost := range map[int64]bool{0: true, 4 << 20: true, cut - 1: true, size - 1: false} {
+		f, err := memfs.New().Open("/a", os.O_RDWR|os.O_CREATE, vfs.FileMode)
+		must(t, err)
+		var w vfs.Written
+		data := bytes.Repeat([]byte{1}, piece)
+		for off := int64(0); off < size; off += piece {
+			_, err = f.WriteAt(data, off)
+			must(t, err)
+			w.Add(data, off)
+		}
+		must(t, w.Check(f))
+		_, err = f.WriteAt([]byte{0}, changed)
+		must(t, err)
+		wantErr(t, w.Check(f), vfs.ErrLostWrite)
+
+		err = w.Truncate(f, cut)
+		must(t, f.Truncate(cut))
+		if err == nil {
+			err = w.Check(f)
+		}
+		if isLost {
+			wantErr(t, err, vfs.ErrLostWrite)
+		} else {
+			must(t, err)
+		}
+	}
+}

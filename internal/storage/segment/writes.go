@@ -1,0 +1,74 @@
+package segment
+
+import (
+	"errors"
+	"sync"
+
+	"weir/internal/base/vfs"
+)
+
+// writes lets a file be closed while it has unsynced writes. If it was, its next sync first reads them back, because
+// the system may have forgotten that they failed; see vfs.Written.
+type writes struct {
+	mu      sync.Mutex
+	pending *pendingWrites // nil in a synced file, which most are
+}
+
+type pendingWrites struct {
+	vfs.Written
+	// through is the open file that took the first write. While the handle has it, its fsync reports every failure.
+	through *vfs.Shared
+}
+
+func (w *writes) add(f *vfs.Shared, p []byte, off int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.pending == nil {
+		w.pending = &pendingWrites{through: f}
+	}
+	if w.pending.through != f {
+		w.pending.through = nil
+	}
+	w.pending.Add(p, off)
+}
+
+// forget is for a repair, which changes what was written.
+func (w *writes) forget() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pending = nil
+}
+
+// truncate precedes a truncation of f.
+func (w *writes) truncate(f *vfs.Shared, size int64) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.pending == nil {
+		return nil
+	}
+	err := w.pending.Truncate(f.File(), size)
+	if errors.Is(err, vfs.ErrLostWrite) && w.pending.through == f {
+		return nil // the fsync tells whether the disk is to blame
+	}
+	return err
+}
+
+func (w *writes) sync(f *vfs.Shared) error {
+	if err := w.check(f); err != nil {
+		return err
+	}
+	return f.File().Sync()
+}
+
+// check forgets the writes that an fsync of f can vouch for. The lock keeps a truncation away while they are read.
+func (w *writes) check(f *vfs.Shared) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.pending != nil && w.pending.through != f {
+		if err := w.pending.Check(f.File()); err != nil {
+			return err
+		}
+	}
+	w.pending = nil
+	return nil
+}
