@@ -11,9 +11,9 @@ import (
 	"weir/internal/storage/storagetest"
 )
 
-func TestCommitMarkDoesNotOutrankAnIntactLog(t *testing.T) {
+func TestEndOfACopyShowsAMissingPrefix(t *testing.T) {
 	for lacksPrefix, want := range map[bool]storage.TimestampOffset{
-		false: {Offset: 2, LeaderEpoch: 5},
+		false: {Offset: 2, LeaderEpoch: 4},
 		true:  {Offset: 2, LeaderEpoch: 4, Timestamp: meaning.MissingPrefix},
 	} {
 		r := newRig(t, 1, 1)
@@ -33,7 +33,6 @@ func TestCommitMarkDoesNotOutrankAnIntactLog(t *testing.T) {
 		o.Evidence.Inventory = new(log.Inventory())
 		replica := partitiontest.New(t, storagetest.Open(t, o), partition.Options{Clock: r.clock})
 		replica.Log().Start(o.Config, nil)
-		replica.Log().MarkCommit(5, 2)
 		replica.Follow(partition.None, 6, 6)
 		if got := describeCopyEnd(replica, storage.TimestampOffset{Offset: 2, LeaderEpoch: 4}); got != want {
 			t.Errorf("lacks its prefix: %t: got %+v, want %+v", lacksPrefix, got, want)

@@ -279,11 +279,6 @@ func describeCopyEnd(r *partition.Replica, end storage.TimestampOffset) storage.
 	current := r.Status().LeaderEpoch
 	if r.Log().Audit(current).Findings.Has(audit.MissingPrefix) {
 		end.Timestamp = meaning.MissingPrefix
-		return end // with its mark, it would beat an intact log that has the same end
-	}
-	// A mark from a later epoch belongs to a metadata history that was lost.
-	if mark, applies := r.Log().CommitMark(); applies && mark.LeaderEpoch < current {
-		end.LeaderEpoch = max(end.LeaderEpoch, mark.LeaderEpoch)
 	}
 	return end
 }

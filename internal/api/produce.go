@@ -171,9 +171,6 @@ func (s *produceState) appendAll(ctx context.Context, requestErr error) {
 	for i := range s.req.Topics {
 		s.appendTopic(ctx, &s.req.Topics[i], repeats, requestErr)
 	}
-	for _, r := range s.appended {
-		r.Log().WriteExtent()
-	}
 	if len(s.waits) > 0 {
 		s.conn.NotifyAfterBurst(s.notifyWatchers)
 	} else {

@@ -40,7 +40,6 @@ type rig struct {
 	replicas    *fakeReplicas
 	sessions    *Sessions
 	remote      *reader.Reader
-	extents     extentCounter
 	changing    sync.Mutex // a fake controller can commit two changes at once
 
 	gate *space.Gate
@@ -89,7 +88,6 @@ func (r *rig) open(p int32) *partition.Replica {
 	o := storagetest.Options("t", p)
 	o.FS, o.Clock = r.fs, r.clock
 	o.Producer.Pool = r.producerIDs
-	o.Extents = &r.extents
 	o.Gate = r.gate
 	replica := partitiontest.New(r, storagetest.Open(r, o), partition.Options{
 		TopicID: rigTopic, Clock: r.clock,

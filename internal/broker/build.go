@@ -68,7 +68,7 @@ func (b *Broker) openDirs(ctx context.Context) error {
 	return nil
 }
 
-// recover opens the logs after a power cut, while the node takes part in the cluster already.
+// recover opens the logs after a crash, while the node takes part in the cluster already.
 func (b *Broker) recover(ctx context.Context) error {
 	if !b.recovers {
 		return nil
@@ -202,6 +202,7 @@ func (b *Broker) openLifecycle() {
 		ids = append(ids, d.ID)
 	}
 	incarnation := uuid.Random(b.o.Rand())
+	b.dirs.NoteStart(incarnation)
 	b.lifecycle = lifecycle.New(adjust(b, lifecycle.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Incarnation: incarnation, Before: b.dirs.TakeOver(incarnation),
 		Endpoints: reachable(n.Advertised, b.clients), Rack: n.Rack,

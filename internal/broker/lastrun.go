@@ -1,19 +1,24 @@
 package broker
 
 import (
+	"context"
 	"slices"
+	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/topicset"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/dirs"
 )
 
 // A registration says what the logs have kept of the last run. Until it succeeds, the image has the
 // registration of that run.
 
-// findPreviousEpoch returns the broker epoch of the last run if no record of it is missing, and otherwise -1.
+// findPreviousEpoch returns the broker epoch of the last run if it stopped cleanly and no record of it is missing,
+// and otherwise -1.
 func (b *Broker) findPreviousEpoch() int64 {
 	img, self := b.image(), b.o.Node.NodeID
 	last, registered := img.Broker(self)
@@ -48,30 +53,57 @@ func (b *Broker) listRegisteredFeatures() []image.FeatureRange {
 	return features
 }
 
-// awaitsRecovery reports whether a recovery may still refute that this broker has every record. Only elections among
-// several brokers rely on that claim.
+// awaitsRecovery reports whether a recovery may still refute that this broker has every record.
 func (b *Broker) awaitsRecovery() bool {
-	img := b.image()
-	last, registered := img.Broker(b.o.Node.NodeID)
-	hasPeers := len(slices.Collect(img.Brokers())) > 1
-	return registered && hasPeers && !b.dirs.AllLoaded() && b.dirs.WasFlushed(last.Epoch, last.Dirs)
+	return !b.dirs.AllLoaded() && !b.findMarkedTopics(b.image()).IsEmpty()
 }
 
-// findFlushedTopics returns the topics of which the last run had flushed every record when it lost power. There are
-// none if one of them shows a later loss of files.
-func (b *Broker) findFlushedTopics(img *image.Image) topicset.Set {
+// findMarkedTopics returns the topics of which the directories say that they have every acknowledged record.
+func (b *Broker) findMarkedTopics(img *image.Image) topicset.Set {
 	last, registered := img.Broker(b.o.Node.NodeID)
-	// After a controlled shutdown, the files of a running broker are more likely a backup.
-	if !registered || last.InControlledShutdown {
+	if !registered {
 		return topicset.Set{}
 	}
-	flushed := b.dirs.FlushedTopics(last.Epoch, last.Dirs)
-	for id := range img.PartitionsOn(last.ID) {
+	return b.dirs.FlushedTopics(dirs.Registration{
+		Epoch: last.Epoch, Incarnation: last.Incarnation, InControlledShutdown: last.InControlledShutdown,
+		Dirs: last.Dirs,
+	})
+}
+
+// findFlushedTopics returns the topics whose replicas here keep their place although the last stop was not clean.
+// There are none if a log of one of them is missing.
+func (b *Broker) findFlushedTopics(img *image.Image) topicset.Set {
+	self := b.o.Node.NodeID
+	last, registered := img.Broker(self)
+	if !registered || last.Epoch == b.findPreviousEpoch() {
+		return topicset.Set{}
+	}
+	flushed := b.findMarkedTopics(img)
+	var replaced []string
+	for id := range img.PartitionsOn(self) {
 		t, _ := img.TopicByID(id.Topic)
 		name := checkpoint.TopicPartition{Topic: t.Name, Partition: id.Partition}
-		if flushed.Has(t.Name) && b.dirs.FormerEnd(name, t.ID) > 0 {
+		if flushed.Has(t.Name) && b.dirs.FormerEnd(name) > 0 {
 			return topicset.Set{}
 		}
+		// The log of another topic is about to be set aside, which leaves this replica empty.
+		if log, _ := b.dirs.Log(name); log != nil && !log.TopicID().IsZero() && log.TopicID() != t.ID {
+			replaced = append(replaced, t.Name)
+		}
 	}
-	return flushed
+	return flushed.Intersect(topicset.AllExcept(replaced...))
+}
+
+// noteStoppingFor bounds the wait for the directories, because a broker is often stopped for a disk that hangs.
+const noteStoppingFor = time.Second
+
+// noteStopping precedes a controlled shutdown, so that a crash during it is not taken for a restored snapshot.
+func (b *Broker) noteStopping(ctx context.Context) {
+	online := b.dirs.Dirs()
+	noted := make(chan struct{})
+	clock.Go(b.clock, func() {
+		defer close(noted)
+		clock.All(b.clock, len(online), len(online), func(i int) { online[i].NoteStopping() })
+	})
+	clock.WaitAtMost(ctx, b.clock, noted, noteStoppingFor)
 }

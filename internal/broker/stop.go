@@ -19,6 +19,7 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	defer cancel(nil)
 	defer clock.OnDone(b.life, b.clock, func() { cancel(errors.New("a part of the node has failed")) })()
 	clock.Go(b.clock, func() { b.cancelWhenLeaderless(ctx, cancel) })
+	b.noteStopping(ctx)
 	err := b.requestShutdown(ctx)
 	if errors.Is(err, errVotersStopped) {
 		b.logger.Info("stopping without a controller", "reason", err)

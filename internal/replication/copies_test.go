@@ -111,7 +111,7 @@ func TestCopyOfALostLog(t *testing.T) {
 func TestCopyIsNeverCutToALaterLog(t *testing.T) {
 	for _, dir := range []string{"/a", "/b"} {
 		e, copied := halfMoved(t)
-		e.restart(e.dirs.Crash, func() {
+		e.restart(e.closeCleanly, func() { // after a crash, the journal would restore the log
 			e.noError(e.fs.RemoveAll("/a/a-0"), e.fs.MkdirAll(dir+"/a-0", 0o755))
 		}, topic("a", t1), part(t1, 0, 1, 1, dirA, 1))
 		e.noError(e.move(t.Context(), a0))

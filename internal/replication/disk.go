@@ -36,8 +36,6 @@ type disk struct {
 	moveBegun chan struct{}
 	// pausedMoves has the last logged error of each move that waits. Only runMoves uses it.
 	pausedMoves map[checkpoint.TopicPartition]string
-	// storedMarks is Manager.commitMarks at the last write. Only storeCommitMarks uses it.
-	storedMarks int64
 }
 
 func newDisk(m *Manager, dir *dirs.Dir) *disk {

@@ -1,17 +1,15 @@
 package replication
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"weir/internal/base/topicset"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/replication/partition"
 )
 
-// flushMark tracks a directory's mark, by which a broker knows after a power cut of which topics it had flushed every
+// flushMark tracks a directory's mark, by which a broker knows after a crash of which topics it had flushed every
 // record. A topic counts only if every directory's mark has it, so each disk can take it out without waiting for the
 // others.
 type flushMark struct {
@@ -62,11 +60,11 @@ func (d *disk) renewFlushMark() {
 	d.storeFlushMark(v)
 }
 
-// startFlushMark stores the mark of a new run at once, if opening the replicas has synced them all. Otherwise it
-// removes that of the last run, whose settings may have been different.
+// startFlushMark replaces the mark of the last run, whose settings may have been different. It needs no sync: the
+// registration has either vouched for the records of a topic, or has taken its replicas out of every ISR and ELR.
 func (d *disk) startFlushMark(v *view) {
-	awaitsFlush := func(r *partition.Replica) bool { return r.Log().AwaitsFlush() }
-	if v.flushed.IsEmpty() || !d.o.Dirs.AllLoaded() || slices.ContainsFunc(d.listReplicas(), awaitsFlush) {
+	// A log that is still being loaded may turn out to be short, and would then remove the mark for the whole run.
+	if v.flushed.IsEmpty() || !d.o.Dirs.AllLoaded() {
 		d.dropFlushMark()
 		return
 	}

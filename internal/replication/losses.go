@@ -30,7 +30,7 @@ func (b *workBatch) findShortfall(p *placement, listed uuid.UUID) shortfall {
 	if log == nil && listed != uuid.Zero && !listed.Reserved() && b.m.disks.byID(listed) == nil {
 		return shortfall{1, fmt.Sprintf("the log directory with directory.id=%s is no longer in log.dirs, or was emptied", listed)}
 	}
-	end := b.o.Dirs.FormerEnd(p.name(), p.topic.ID)
+	end := b.o.Dirs.FormerEnd(p.name())
 	switch {
 	case end == 0:
 		return shortfall{}
@@ -59,31 +59,19 @@ func (b *workBatch) reportLoss(r *partition.Replica, p *image.Partition, had sho
 	absent := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
 		return id == b.o.NodeID || standing.IsOnline(img, p, id)
 	})
-	switch {
-	case img.Losses(replicaKey(r)).IsWitnessed(p.LeaderEpoch) && !b.mayHaveAcknowledgedAlone(img, absent):
-	case len(absent) > 0:
+	if len(absent) > 0 {
 		notice.Report(b.o.Logger, notice.ReplicasSkipped, r.Topic(),
 			"partition", r.String(), "log_end", end, "absent", absent)
-	case !img.HaveFlushed(p.Replicas, r.Topic()):
-		notice.Report(b.o.Logger, notice.TailUnverified, r.Topic(), "partition", r.String(), "log_end", end)
+		return
 	}
-}
-
-// mayHaveAcknowledgedAlone reports whether one of some brokers answers acks=1 before the commit. Of a Weir broker, it
-// assumes this broker's setting.
-func (b *workBatch) mayHaveAcknowledgedAlone(img *image.Image, brokers []int32) bool {
-	commits := b.view.settings.Bool("weir.acks.one.commit.enable")
-	return slices.ContainsFunc(brokers, func(id int32) bool {
-		broker, registered := img.Broker(id)
-		return !commits || !registered || !image.SupportsMirrors(broker.Features)
-	})
+	notice.Report(b.o.Logger, notice.TailUnverified, r.Topic(), "partition", r.String(), "log_end", end)
 }
 
 // recallLoss keeps a stored loss known to the doctor, because the broker that reported it may have restarted.
 // The metadata does not say whether records were missing, so it is recalled as a doubt.
 func (b *workBatch) recallLoss(img *image.Image, r *partition.Replica) {
 	losses := img.Losses(replicaKey(r))
-	if len(losses) == 0 || losses.Last().Witnessed || r.Log().FlushesEveryRecord() {
+	if len(losses) == 0 || r.Log().FlushesEveryRecord() {
 		return
 	}
 	last := losses.Last()

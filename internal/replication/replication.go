@@ -187,8 +187,6 @@ type Manager struct {
 	began time.Time
 	// common are the options that all replicas share, so that their method values are allocated once.
 	common partition.Options
-	// commitMarks counts the marks that logs have got, which tells the disks when to store them.
-	commitMarks atomic.Int64
 
 	mu       stripedLock
 	replicas map[image.PartitionID]*entry
@@ -283,7 +281,6 @@ func New(o Options) *Manager {
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add,
 		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch,
 		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled, Syncer: &partition.Syncer{Delay: o.Pace.SyncDelay},
-		Marked: func() { m.commitMarks.Add(1) },
 		Waited: m.o.Waited,
 	}
 	return m

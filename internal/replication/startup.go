@@ -32,7 +32,7 @@ func (s *startup) join(v *view) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.o.Dirs.RecordExtents(s.o.Epoch())
+	s.o.Dirs.ForgetMissing()
 	for _, f := range s.o.Dirs.Failures() {
 		s.resolveDuplicates(img, f.Partition)
 	}

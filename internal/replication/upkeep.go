@@ -61,7 +61,6 @@ func (d *disk) duties(now time.Time) [][]duty {
 	in := d.o.Intervals
 	flushes := []duty{{do: d.flush}}
 	checkpoints := []duty{
-		d.checkpointDuty(now, 0, d.storeCommitMarks),
 		d.checkpointDuty(now, in.HighWatermarks, d.dir.WriteHighWatermarks),
 		d.checkpointDuty(now, in.RecoveryPoints, d.dir.WriteRecoveryPoints),
 		d.checkpointDuty(now, in.LogStarts, d.dir.WriteLogStarts),
@@ -88,19 +87,6 @@ func (d *disk) checkpointDuty(now time.Time, every time.Duration, write func() e
 			d.o.Logger.Error(CheckpointFailed, "err", err)
 		}
 	}}
-}
-
-// storeCommitMarks visits the logs only after one has got a new mark.
-func (d *disk) storeCommitMarks() error {
-	count := d.m.commitMarks.Load()
-	if count == d.storedMarks {
-		return nil
-	}
-	if err := d.dir.WriteCommitMarks(); err != nil {
-		return err
-	}
-	d.storedMarks = count
-	return nil
 }
 
 func (d *disk) runDuties(ctx context.Context, duties []duty) {

@@ -28,9 +28,7 @@ func (l *Log) Append(b []byte, a Append) (Appended, error) {
 		return Appended{}, err
 	}
 	l.mu.Lock()
-	l.extent.deferred = a.DeferExtent
 	r, err := l.appendLocked(b, a)
-	l.extent.deferred = false
 	l.mu.Unlock()
 	if err != nil {
 		leader, _ := l.epochs.History().Last()

@@ -18,12 +18,13 @@ import (
 // consistent too, and looks like the result of retention or compaction. If that replica stayed in the ISR and were elected,
 // consumers would skip the hole, and the followers would delete their intact copies to match its start and end.
 //
-// So Open compares the recovered log with Evidence from outside its segments; package audit has the rules. A finding makes
-// the broker register as after a power cut. One that fetching cannot resolve also keeps the replica from leading while
+// So Open compares the recovered log with Evidence from outside its segments; package audit has the rules. A finding costs
+// the broker its place in the ISRs and ELRs.
+// One that fetching cannot resolve also keeps the replica from leading while
 // another may be intact. A missing prefix is the exception to both, because the newest records are all there.
 //
-// A finding must not erase its own evidence, or a second restart would turn a damaged log into a healthy one. The inventory,
-// the listing and the extent therefore go on naming a missing segment, its indexes stay, and the stored log start stays below it.
+// A finding must not erase its own evidence, or a second restart would turn a damaged log into a healthy one. The
+// inventory and the listing therefore go on naming a missing segment, its indexes stay, and the stored log start stays below it.
 // That ends when its offsets are deleted, truncated or found in remote storage, or with AcceptLoss.
 
 // auditor owns the findings. Reading them takes no lock.
@@ -74,7 +75,6 @@ func (l *Log) AcceptLoss() error {
 	if l.prefix.isGoneLocked() {
 		l.raiseLogStartLocked(l.draft.localStart())
 	}
-	l.recordExtentLocked()
 	var err error
 	for _, base := range missing {
 		err = errors.Join(err, l.local.removeOrphanIndexes(&l.draft, base))
@@ -210,7 +210,7 @@ func (ld *loader) expected() audit.Expected {
 	e := audit.Expected{
 		Clean: past.HadCleanShutdown && !past.Unlisted && !past.CheckpointLost, LogStart: past.LogStart, RecoveryPoint: past.RecoveryPoint,
 		HighWatermark: past.HighWatermark, Cleaned: past.Cleaned, Committed: past.Committed, Indexed: ld.orphans, Listing: past.Listing,
-		Recorded: ld.recorded, Contiguous: ld.keptGap && !ld.holes, Spliced: ld.l.boundaries.listSplicedLocked(),
+		SyncedEnd: past.SyncedEnd, Contiguous: ld.keptGap && !ld.holes, Spliced: ld.l.boundaries.listSplicedLocked(),
 	}
 	if ld.keptGap && ld.compactionRuledOut() {
 		e.Contiguous, e.Cleaned = true, min(past.Cleaned, past.RecoveryPoint)

@@ -5,10 +5,9 @@ import "errors"
 // ErrCleaning is a failure of Clear that ends by itself.
 var ErrCleaning = errors.New("a compaction of the log has not stopped yet")
 
-// DropFrom is Truncate for records that all replicas give up at once. The truncation is durable when it returns nil, and the audit does
-// not take an interrupted one for a loss. After an error it may be called again.
+// DropFrom is Truncate for records that all replicas give up at once.
+// The truncation is durable when it returns nil. After an error it may be called again.
 func (l *Log) DropFrom(offset int64) error {
-	l.withdrawExtent()
 	if _, err := l.Truncate(offset); err != nil {
 		return err
 	}
@@ -34,16 +33,8 @@ func (l *Log) Clear() error {
 	if err := syncError(l.fs.SyncDir(l.Dir())); err != nil {
 		return diskError(l.Dir(), "truncate", err)
 	}
-	l.withdrawExtent()
 	if err := l.RestartAt(0); err != nil {
 		return err
 	}
 	return l.syncTruncation()
-}
-
-// withdrawExtent records that nothing is known about the log, until its next change.
-func (l *Log) withdrawExtent() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.extent.set(l.identity.topicID, Extent{})
 }

@@ -160,7 +160,7 @@ func (ld *loader) cutUnconfirmed(s *segment.Segment, last placedBatch) error {
 		}
 	}
 	// Until the first checkpoint after a lost tail, the inventory still describes the records that new ones have replaced.
-	confirmed := last.continuesEpoch || last.listed || ld.past.Intact
+	confirmed := last.continuesEpoch || last.listed
 	if ld.past.RanUnderWeir && !confirmed && bits.OnesCount32(uint32(last.epoch^committed)) == 1 {
 		return ld.cutBefore(s, last, s.Size(), fmt.Sprintf("it has leader epoch %d instead of %d", last.epoch, committed))
 	}

@@ -58,10 +58,10 @@ func TestInterruptedRecoveryLeavesNoGap(t *testing.T) {
 			return nil
 		}
 		o := e.options()
-		o.FS, o.Evidence.Intact = faults, true
+		o.FS = faults
 		_, err := openLocal(o)
 		finished = err == nil
-		if got := e.openWith(true); got.offsets.LogEnd != 1 {
+		if got := e.openAndDescribe(); got.offsets.LogEnd != 1 {
 			t.Fatalf("stopped after %d file operations: the log has offsets %v", fatal, got.records)
 		}
 	}
@@ -76,10 +76,9 @@ type opened struct {
 	producers any
 }
 
-func (e *env) openWith(intact bool) opened {
+func (e *env) openAndDescribe() opened {
 	e.t.Helper()
 	o := e.options()
-	o.Evidence.Intact = intact
 	l, err := openLocal(o)
 	if err != nil {
 		e.t.Fatal(err)
@@ -92,37 +91,16 @@ func (e *env) openWith(intact bool) opened {
 	return opened{offsets: l.Offsets(), records: e.offsets(), epochs: l.epochs.History(), largest: largest, producers: l.Producers().Active()}
 }
 
-// fork copies the disk as the next process finds it: nothing is lost.
-func (e *env) fork() *env {
-	e.t.Helper()
-	mem := e.fs.(*memfs.FS)
-	if err := mem.SyncVolume("/"); err != nil {
-		e.t.Fatal(err)
-	}
-	f := *e
-	f.fs = mem.Crash(nil)
-	return &f
-}
-
-// TestResumeIsRecovery: a log whose process died is the same whether it is resumed or recovered, and goes on the same.
-func TestResumeIsRecovery(t *testing.T) {
+func TestRecoveredRecordsSurviveAFlushAndAPowerCut(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			e := killed(t, seed)
-			other := e.fork()
-			resumed, recovered := e.openWith(true), other.openWith(false)
-			if !reflect.DeepEqual(resumed, recovered) {
-				t.Fatalf("resumed\n%+v\nrecovered\n%+v", resumed, recovered)
+			end := e.log.LogEnd()
+			if got := e.openAndDescribe().offsets.LogEnd; got != end {
+				t.Fatalf("the log ends at %d, want %d", got, end)
 			}
-			for i, s := range e.log.Local().Segments() {
-				a, at, err := s.IndexSizes()
-				b, bt, err2 := other.log.Local().Segments()[i].IndexSizes()
-				// Recovery ends a segment's time index with its largest timestamp, as a roll does.
-				if err != nil || err2 != nil || a != b || bt-at > 12 || bt < at {
-					t.Errorf("segment %d: indexes of %d and %d bytes, recovered %d and %d (%v, %v)", i, a, at, b, bt, err, err2)
-				}
-			}
-			// What was resumed is not on disk yet, and must be after a flush.
+			check(t, e.fs.SyncDir(path.Dir(testDir))) // as the loading of a directory does
+			// What was recovered is not on disk yet, and must be after a flush.
 			e.append(spec{n: 2, leader: 9})
 			if err := e.log.Flush(-1); err != nil {
 				t.Fatal(err)
@@ -130,7 +108,7 @@ func TestResumeIsRecovery(t *testing.T) {
 			e.checkpoint()
 			want := e.offsets()
 			e.fs = e.fs.(*memfs.FS).Crash(nil)
-			e.openWith(false)
+			e.openAndDescribe()
 			if got := e.offsets(); !slices.Equal(got, want) {
 				t.Errorf("after a flush and a power cut %d records are left of %d", len(got), len(want))
 			}
@@ -175,27 +153,31 @@ func (e *env) damage(change func(b []byte) []byte) {
 	}
 }
 
-// TestResumeTornTail: what a process died in the middle of is cut as recovery cuts it.
-func TestResumeTornTail(t *testing.T) {
-	for name, change := range map[string]func([]byte) []byte{
-		"half a batch":      func(b []byte) []byte { return b[:len(b)-20] },
-		"half a header":     func(b []byte) []byte { return append(b, build(spec{n: 1, at: 1 << 20})[:30]...) },
-		"zeros":             func(b []byte) []byte { return append(b, make([]byte, 500)...) },
-		"a changed byte":    func(b []byte) []byte { b[len(b)-1]++; return b },
-		"an offset again":   func(b []byte) []byte { return append(b, build(spec{n: 1, at: 0})...) },
-		"too far an offset": func(b []byte) []byte { return append(b, build(spec{n: 1, at: 1 << 40})...) },
+func TestTornTailIsCut(t *testing.T) {
+	for name, c := range map[string]struct {
+		change        func([]byte) []byte
+		cutsLastBatch bool
+	}{
+		"half a batch":      {func(b []byte) []byte { return b[:len(b)-20] }, true},
+		"a changed byte":    {func(b []byte) []byte { b[len(b)-1]++; return b }, true},
+		"half a header":     {func(b []byte) []byte { return append(b, build(spec{n: 1, at: 1 << 20})[:30]...) }, false},
+		"zeros":             {func(b []byte) []byte { return append(b, make([]byte, 500)...) }, false},
+		"an offset again":   {func(b []byte) []byte { return append(b, build(spec{n: 1, at: 0})...) }, false},
+		"too far an offset": {func(b []byte) []byte { return append(b, build(spec{n: 1, at: 1 << 40})...) }, false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(10) {
-				e := killed(t, seed)
-				e.damage(change)
-				other := e.fork()
-				resumed, recovered := e.openWith(true), other.openWith(false)
-				if !reflect.DeepEqual(resumed, recovered) {
-					t.Fatalf("seed %d: resumed\n%+v\nrecovered\n%+v", seed, resumed, recovered)
-				}
-			}
-		})
+		e := newEnv(t, nil)
+		for range 3 {
+			e.append(spec{})
+		}
+		e.log.Abandon()
+		e.damage(c.change)
+		want := []int64{0, 1, 2}
+		if c.cutsLastBatch {
+			want = want[:2]
+		}
+		if got := e.openAndDescribe().records; !slices.Equal(got, want) {
+			t.Errorf("%s: the log has offsets %v, want %v", name, got, want)
+		}
 	}
 }
 
@@ -211,7 +193,7 @@ func TestResumeMarkers(t *testing.T) {
 	if err := e.fs.Remove(path.Join(testDir, segment.Name(0, segment.ExtTxnIndex, ""))); err != nil { // the process died before
 		t.Fatal(err)
 	}
-	e.openWith(true)
+	e.openAndDescribe()
 	aborted, err := e.log.Local().AbortedTransactions(0, e.log.LogEnd())
 	if err != nil || len(aborted) != 1 {
 		t.Errorf("aborted transactions %v, error %v", aborted, err)
@@ -237,13 +219,12 @@ func TestResumedEpochThatBeginsInAHole(t *testing.T) {
 			t.Fatal(err)
 		}
 		e.log.Abandon()
-		if got := e.openWith(true).epochs; !reflect.DeepEqual(got, want) {
+		if got := e.openAndDescribe().epochs; !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v, want %v", got, want)
 		}
 	}
 }
 
-// The attempt that relies on the kill must not hide the damage from the one that follows it.
 func TestKillCutsNothingBelowRecoveryPoint(t *testing.T) {
 	e := newEnv(t, nil)
 	for range 6 {
@@ -255,39 +236,8 @@ func TestKillCutsNothingBelowRecoveryPoint(t *testing.T) {
 	e.flipBit(firstFile(segment.ExtLog), 8*(2*len(build(spec{}))-2))
 	before := e.content(firstFile(segment.ExtLog))
 	o := e.options()
-	o.Evidence.Intact = true
 	_, err := openLocal(o)
 	if after := e.content(firstFile(segment.ExtLog)); !errors.As(err, new(*CorruptError)) || len(after) < len(before) {
 		t.Errorf("%d of %d bytes are left; error: %v", len(after), len(before), err)
 	}
-}
-
-func TestKillKeepsIndexesAsEvidence(t *testing.T) {
-	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 100 })
-	for range 20 {
-		e.append(spec{})
-	}
-	check(t, e.log.Flush(-1))
-	e.log.Abandon()
-	faults := errfs.Wrap(e.fs)
-	faults.Set(errfs.Rule{Op: errfs.Truncate, Before: func() { t.Error("recovery has truncated a file") }})
-	e.fs = faults
-	e.reopenKilled()
-	faults.Set()
-
-	e.flipBit(firstFile(segment.ExtLog), 8*(2*len(build(spec{}))-2))
-	e.reopenKilled()
-	if end := e.log.LogEnd(); end != 20 {
-		t.Errorf("after the second kill the log ends at %d", end)
-	}
-}
-
-func (e *env) reopenKilled() {
-	e.t.Helper()
-	e.log.Abandon()
-	o := e.options()
-	o.Evidence.Intact = true
-	l, err := openLocal(o)
-	check(e.t, err)
-	e.log = l
 }

@@ -29,9 +29,6 @@ func (l *Log) Rename(kind Kind, rand io.Reader) error {
 	if err := l.dir.Rename(l.fs, to); err != nil {
 		return l.diskLocked(fmt.Sprintf("rename to %s", name), err)
 	}
-	if kind == Deleted || kind == Stray {
-		l.extent.forget()
-	}
 	return nil
 }
 

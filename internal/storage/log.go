@@ -37,8 +37,7 @@ type Log struct {
 	watchers watchers
 	critical atomic.Int32 // changes in progress that wait for file descriptors
 
-	commitMark atomic.Pointer[CommitMark]  // may be nil
-	behind     atomic.Pointer[WriteBehind] // may be nil
+	behind atomic.Pointer[WriteBehind] // may be nil
 
 	skippedBytes  int64       // fixed after Open
 	awaitsRewrite atomic.Bool // by WriteBehind; see unsynced.go
@@ -51,7 +50,6 @@ type Log struct {
 	// Guarded by mu.
 	draft     view                      // equals the published view whenever mu is free
 	onPublish func(before, after *view) // may be nil
-	extent    extentState
 	retention retentionState
 	replica   Replica
 	aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
@@ -185,7 +183,6 @@ func (l *Log) publishLocked() {
 		invariant.Check(false, "%s: log start %d <= high watermark %d <= log end %d, recovery point %d <= log end, segments %d > 0",
 			l.name, v.logStart, v.hw, v.logEnd, l.flusher.recovery.Load(), len(v.segments))
 	}
-	l.recordExtentLocked()
 	before := l.view.Swap(&v)
 	if before != nil && v.logEnd < before.logEnd {
 		l.flusher.checkTruncated(v.logEnd)

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"weir/internal/config"
@@ -203,11 +202,8 @@ func (ld *loader) settleLogStart(end int64) {
 // reached reports whether there is evidence, other than the log start checkpoint, that the log once ended at or above start.
 func (ld *loader) reached(start int64) bool {
 	past := ld.past
-	if past.Intact && !ld.changed && !slices.ContainsFunc(ld.segments, holdsBytes) {
-		return false // a kill interrupted the truncation that emptied the log
-	}
-	mayHaveLostTail := ld.changed || !past.HadCleanShutdown && !past.Intact
-	return max(past.RecoveryPoint, past.HighWatermark, ld.recorded.End) >= start || mayHaveLostTail && start == past.LogStartCopy
+	mayHaveLostTail := ld.changed || !past.HadCleanShutdown
+	return max(past.RecoveryPoint, past.HighWatermark, past.SyncedEnd) >= start || mayHaveLostTail && start == past.LogStartCopy
 }
 
 func holdsBytes(s *segment.Segment) bool { return s.Size() > 0 }

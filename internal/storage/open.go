@@ -65,7 +65,6 @@ type loader struct {
 	changed  bool               // recovery cut or removed something
 	holes    bool               // recovery has found offsets missing within a segment
 	point    *resumePoint       // may be nil
-	kill     *killEvidence      // nil unless recovery relies on it
 	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
 	keptGap  bool               // recovery has kept the segments after a gap that nothing explains
 	strayDir string             // where this recovery sets records aside; "" until it does
@@ -73,7 +72,6 @@ type loader struct {
 	// Evidence for the audit.
 	orphans    []int64      // base offsets of indexes without a log file, ascending
 	firstEpoch *audit.Epoch // the first entry of the epoch file
-	recorded   Extent
 
 	neverFlushed bool // there is no epoch file, which the first flush writes
 
@@ -87,12 +85,9 @@ type loader struct {
 }
 
 func (ld *loader) load() error {
-	l, past := ld.l, ld.past
+	l := ld.l
 	if err := l.identity.open(ld.o.TopicID); err != nil {
 		return err
-	}
-	if past.Recorded != nil {
-		ld.recorded = past.Recorded(l.identity.topicID)
 	}
 	if err := ld.checkInventory(); err != nil {
 		return err
@@ -283,7 +278,6 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		return err
 	}
 	l.local.drawJitterLocked()
-	l.extent.recorder = ld.o.Extents
 	l.publishLocked()
 	return nil
 }
@@ -294,10 +288,6 @@ func (ld *loader) finishProducers(logStart, end int64) error {
 	l, v := ld.l, &ld.l.draft
 	if err := l.producers.removeInnerSnapshotsLocked(v.segments); err != nil {
 		return err
-	}
-	if ld.kill != nil && ld.producersAt == end { // a snapshot for each log would slow the start
-		l.producers.state.Release(logStart)
-		return nil
 	}
 	return l.producers.restoreLocked(v.segments, logStart, ld.producersAt, end)
 }

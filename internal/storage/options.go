@@ -56,8 +56,6 @@ type Options struct {
 	Deleting func(remaining []int64) error
 	// SettingAside is called before recovery takes intact records out of the log. An error keeps them. May be nil.
 	SettingAside func() error
-	// Extents is told how much the log holds. May be nil.
-	Extents ExtentRecorder
 	// Buffers is scratch memory shared by all logs; nil: this log has its own.
 	Buffers *segment.Buffers
 
@@ -91,8 +89,6 @@ type Evidence struct {
 	HighWatermark int64
 	// Committed are the last leader epochs below HighWatermark; nil when unknown.
 	Committed []audit.Epoch
-	// Recorded returns the extent that a killed process recorded for this log, given its topic id. May be nil.
-	Recorded func(topic uuid.UUID) Extent
 	// Inventory is that of the clean shutdown before, nil when unknown.
 	Inventory *Inventory
 	// Listing is the last one before a crash, zero when unknown.
@@ -100,9 +96,6 @@ type Evidence struct {
 	// HadCleanShutdown: the directory's clean-shutdown marker was there, so
 	// nothing needs recovery.
 	HadCleanShutdown bool
-	// Intact: no write of the process that had the log before has been lost (vfs.FS.Session), so that after an unclean stop
-	// only its last one may be torn. See killEvidence.
-	Intact bool
 }
 
 // Progress is a step of recovery.
@@ -134,9 +127,6 @@ type Append struct {
 	AfterGap bool
 	// Refusal, if set, is returned in place of writing the batch. A retry of a stored batch is still a duplicate.
 	Refusal error
-	// DeferExtent lets appends to several logs share one write of their extents. The caller must call WriteExtent before it
-	// acknowledges the batch, also a duplicate.
-	DeferExtent bool
 	// DeferSync leaves the fsync of flush.messages=1 to the caller, which must acknowledge nothing beyond CommitLimit; see SyncRecords.
 	DeferSync bool
 	// FromSource is set by the leader of a mirror. See GrowthError.

@@ -379,28 +379,26 @@ func TestRecoverySeesHolesAndDamageBelowThePoint(t *testing.T) {
 func TestDamagedLengthJustBelowThePointDoesNotShortenTheLog(t *testing.T) {
 	healthy := newPointEnv(t)
 	healthy.append(spec{})
-	for _, killed := range []bool{false, true} {
-		for _, bit := range []int{0, 7, 8 * 3} { // too long, negative, and wrong by one
-			e := newPointEnv(t)
-			e.append(spec{})
-			e.raisePoint()
-			e.flipBit(firstFile(segment.ExtLog), 8*(len(build(spec{}))+8)+bit)
-			e.log.Abandon()
-			o := e.options()
-			o.Evidence.HadCleanShutdown, o.Evidence.Intact = false, killed
-			var err error
-			e.log, err = openLocal(o)
-			check(t, err)
-			if end := e.log.LogEnd(); end != 3 {
-				t.Fatalf("killed %t, bit %d: the log ends at %d, but keeps %d bytes", killed, bit, end, e.log.Size())
-			}
-			if _, err := e.fetch(1); !errors.As(err, new(*CorruptError)) {
-				t.Fatalf("killed %t, bit %d: a read of the damaged batch returns %v", killed, bit, err)
-			}
-			e.repairFrom(healthy.env)
-			if got := e.offsets(); !slices.Equal(got, healthy.offsets()) {
-				t.Errorf("killed %t, bit %d: offsets %v", killed, bit, got)
-			}
+	for _, bit := range []int{0, 7, 8 * 3} { // too long, negative, and wrong by one
+		e := newPointEnv(t)
+		e.append(spec{})
+		e.raisePoint()
+		e.flipBit(firstFile(segment.ExtLog), 8*(len(build(spec{}))+8)+bit)
+		e.log.Abandon()
+		o := e.options()
+		o.Evidence.HadCleanShutdown = false
+		var err error
+		e.log, err = openLocal(o)
+		check(t, err)
+		if end := e.log.LogEnd(); end != 3 {
+			t.Fatalf("bit %d: the log ends at %d, but keeps %d bytes", bit, end, e.log.Size())
+		}
+		if _, err := e.fetch(1); !errors.As(err, new(*CorruptError)) {
+			t.Fatalf("bit %d: a read of the damaged batch returns %v", bit, err)
+		}
+		e.repairFrom(healthy.env)
+		if got := e.offsets(); !slices.Equal(got, healthy.offsets()) {
+			t.Errorf("bit %d: offsets %v", bit, got)
 		}
 	}
 }

@@ -187,7 +187,6 @@ func (l *Log) SettlePrefix(onlyReplica bool) (bool, error) {
 	}
 	l.mu.Lock()
 	start, known := l.prefix.compareLocked(onlyReplica)
-	l.recordExtentLocked()
 	l.requestLogStartLocked(start)
 	l.mu.Unlock()
 	if !known {

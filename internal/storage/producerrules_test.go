@@ -69,7 +69,6 @@ func (s *producerScript) load(after string) {
 	o := s.options()
 	o.Buffers = s.buffers
 	o.Evidence.HadCleanShutdown = after == "close"
-	o.Evidence.Intact = after == "kill"
 	l, err := openLocal(o)
 	s.check(err)
 	s.log = l

@@ -15,22 +15,6 @@ import (
 // lies below the resume point. Of the others it only checks the sizes of the indexes, and rebuilds those that are
 // broken. Reads and the scrub check their entries.
 func (ld *loader) recover() error {
-	if ld.past.Intact && !ld.past.HadCleanShutdown {
-		err := ld.gatherKillEvidence()
-		if err == nil {
-			err = ld.recoverSegments()
-		}
-		if !contradictsKill(err) {
-			return err
-		}
-		ld.l.logger.Info("recovering a log as after a power cut", "partition", ld.l.name, "reason", err)
-		ld.kill, ld.producersAt, ld.holes = nil, -1, false
-		ld.l.skippedBytes = 0
-	}
-	return ld.recoverSegments()
-}
-
-func (ld *loader) recoverSegments() error {
 	unsafe := ld.firstUnsafe()
 	failed := make([]bool, len(ld.segments))
 	remaining := len(ld.segments) - unsafe
@@ -40,10 +24,7 @@ func (ld *loader) recoverSegments() error {
 			err = checkAbortedWithin(s)
 		}
 		var bad *segment.CorruptIndexError
-		if errors.As(err, &bad) && ld.kill != nil {
-			return err
-		}
-		if bad != nil {
+		if errors.As(err, &bad) {
 			ld.l.logger.Warn("rebuilding the indexes of a segment", "partition", ld.l.name, "err", err)
 			failed[i] = true
 			remaining++
@@ -122,19 +103,13 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		l.skippedBytes = from.Pos
 	}
 	size := s.Size() - from.Pos
-	if ld.kill == nil {
-		l.logger.Info("recovering a segment", "partition", l.name, "segment", base, "bytes", size, "skipped", from.Pos,
-			"remaining", remaining)
-	}
+	l.logger.Info("recovering a segment", "partition", l.name, "segment", base, "bytes", size, "skipped", from.Pos,
+		"remaining", remaining)
 	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining, Segment: base, Size: s.Size(), Offset: from.Next})
 	replay := ld.newReplay(s, from, unsafe)
-	known := segment.Known{Mark: from, Whole: replay.whole, KeepIndexes: ld.kill != nil}
-	r, err := s.Recover(known, replay.prepareCut, replay.visit)
+	r, err := s.Recover(from, replay.prepareCut, replay.visit)
 	if err == nil && unsafe {
-		ld.markUnsynced(replay, known)
-	}
-	if ld.kill != nil {
-		return false, ld.confirmKill(i, r.NextOffset, err)
+		ld.markUnsynced(replay, from)
 	}
 	if err == nil && unsafe && i == len(ld.segments)-1 {
 		err = ld.cutUnconfirmed(s, replay.last)
@@ -220,17 +195,13 @@ func (ld *loader) endsAtGap(i int, end int64) bool {
 }
 
 // compactionRuledOut reports whether compaction cannot have left a gap above the recovery point; see Evidence.RanUnderWeir.
-// A log whose writes all survived may have one from a truncation into compacted offsets.
 func (ld *loader) compactionRuledOut() bool {
-	return ld.past.RanUnderWeir && !ld.past.Unlisted && !ld.past.Intact
+	return ld.past.RanUnderWeir && !ld.past.Unlisted
 }
 
 // verify reads, before anything is cut, what must be whole: in a segment below
 // the recovery point everything, in the one that holds it the records below.
 func (ld *loader) verify(i int, unsafe bool) error {
-	if ld.kill != nil { // nothing is cut
-		return nil
-	}
 	s, below := ld.segments[i], ld.past.RecoveryPoint
 	if !unsafe || ld.past.CheckpointLost {
 		below = s.BaseOffset()

@@ -13,7 +13,6 @@ type replay struct {
 	ld      *loader
 	segment *segment.Segment
 	unsafe  bool
-	whole   int64 // see segment.Known
 	next    int64
 	last    placedBatch
 	run     placedBatch // the batches since the last gap, which are all misplaced if one is
@@ -23,9 +22,6 @@ type replay struct {
 
 func (ld *loader) newReplay(s *segment.Segment, from segment.Mark, unsafe bool) *replay {
 	r := &replay{ld: ld, segment: s, unsafe: unsafe, next: from.Next, unsyncedPos: -1}
-	if ld.kill != nil {
-		r.whole = ld.kill.whole[s.BaseOffset()]
-	}
 	if from.Pos > 0 { // the resume point confirms the offsets and the epoch of the batch before it
 		leaderEpoch, _ := ld.l.epochs.History().At(from.Next - 1)
 		r.last = placedBatch{end: from.Next, epoch: leaderEpoch, continuesEpoch: true}
@@ -42,11 +38,6 @@ func (r *replay) visit(e segment.Entry) error {
 	if err := ld.checkBaseOffset(e, r.next); err != nil {
 		return err
 	}
-	if ld.kill != nil {
-		if err := r.tolerateDamage(e); err != nil {
-			return err
-		}
-	}
 	if r.unsafe {
 		ld.agreeOnEpoch(e.Entry, r.next)
 	}
@@ -58,9 +49,6 @@ func (r *replay) visit(e segment.Entry) error {
 }
 
 func (r *replay) prepareCut(from, to int64) error {
-	if r.ld.kill != nil {
-		return &segment.CorruptError{File: r.segment.LogPath(), Pos: from, Reason: "it is torn or damaged"}
-	}
 	return r.ld.prepareCut(r.segment, r.run, from, to)
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/config"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
@@ -88,27 +87,6 @@ func TestDeletingTheDamageCompletesTheProducerState(t *testing.T) {
 	check(t, err)
 	if e.append(spec{id: 2}); e.log.SetHighWatermark(5) != e.log.Offsets().LastStable {
 		t.Errorf("last stable offset %d", e.log.Offsets().LastStable)
-	}
-}
-
-func TestResumedLogTakesNoDamagedBatchIntoItsProducerState(t *testing.T) {
-	index := func(c *config.Topic) { c.IndexIntervalBytes = 1 }
-	e, healthy := newEnv(t, index), newEnv(t, index)
-	for seq := range int32(3) {
-		e.append(spec{id: 1, seq: seq})
-		healthy.append(spec{id: 1, seq: seq})
-	}
-	check(t, e.log.Local().Segments()[0].WriteOut())
-	e.log.Abandon()
-	e.flipBit(firstFile(segment.ExtLog), 8*46)
-	o := e.options()
-	o.Evidence.Intact = true
-	var err error
-	e.log, err = openLocal(o)
-	check(t, err)
-	e.repairFrom(healthy)
-	if got := e.log.Producers().Active(); !slices.Equal(got, healthy.log.Producers().Active()) {
-		t.Errorf("producers %v", got)
 	}
 }
 

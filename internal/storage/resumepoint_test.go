@@ -64,8 +64,8 @@ type recoveredLog struct {
 }
 
 // recoverAndDescribe opens the log. Markers below the offset committed may have been forgotten.
-func (e *env) recoverAndDescribe(killed bool, committed int64) recoveredLog {
-	r := recoveredLog{opened: e.openWith(killed)}
+func (e *env) recoverAndDescribe(committed int64) recoveredLog {
+	r := recoveredLog{opened: e.openAndDescribe()}
 	r.offsets.LastStable, r.offsets.FirstUnstable = 0, 0 // these are compared for each possible high watermark
 	r.epochs = append([]epoch.Entry{}, e.log.Epochs()...)
 	for _, s := range e.log.Local().Segments() {
@@ -190,7 +190,7 @@ func (r *randomLife) restart() {
 		return
 	}
 	r.log.Abandon()
-	r.openWith(r.dice.IntN(2) == 0)
+	r.openAndDescribe()
 }
 
 // compareRecoveries recovers what a crash would leave now, with and without the resume point.
@@ -206,7 +206,7 @@ func (r *randomLife) compareRecoveries() {
 	short.clean = false
 	full := short.copyFrom(left)
 	check(r.t, full.fs.Remove(resumePath))
-	got, want := short.recoverAndDescribe(killed, r.committed), full.recoverAndDescribe(false, r.committed)
+	got, want := short.recoverAndDescribe(r.committed), full.recoverAndDescribe(r.committed)
 	if !reflect.DeepEqual(got, want) {
 		r.t.Fatalf("killed: %v; from the resume point\n%+v\nin full\n%+v\n%s", killed, got, want, listing(left))
 	}
@@ -284,7 +284,7 @@ func TestRecoveryAndTruncationReadOnlyTheTail(t *testing.T) {
 			counter.FS = e.fs.(*memfs.FS).Crash(nil)
 		}
 		o := e.options()
-		o.FS, o.Evidence.HadCleanShutdown, o.Evidence.Intact = counter, false, stop == "kill"
+		o.FS, o.Evidence.HadCleanShutdown = counter, false
 		l, err := openLocal(o)
 		check(t, err)
 		_, err = l.Truncate(101)

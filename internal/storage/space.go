@@ -104,9 +104,6 @@ func (l *Log) Discard() {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	l.Abandon()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.extent.forget()
 }
 
 // RemoveInPlace deletes the folder of a closed log without renaming it. The newest segments go first and the topic id goes last, so

@@ -29,14 +29,14 @@ func (ld *loader) findSyncedEnd() int64 {
 }
 
 // markUnsynced follows the recovery of a segment that may be torn.
-func (ld *loader) markUnsynced(r *replay, known segment.Known) {
-	if r.unsyncedPos < 0 && r.next > max(ld.past.RecoveryPoint, known.Mark.Next) {
+func (ld *loader) markUnsynced(r *replay, from segment.Mark) {
+	if r.unsyncedPos < 0 && r.next > max(ld.past.RecoveryPoint, from.Next) {
 		r.unsyncedPos = r.segment.Size() // the records are on disk, but their index entries may not be
 	}
 	if r.unsyncedPos < 0 {
 		return
 	}
-	r.segment.MarkUnsynced(r.unsyncedPos, known, ld.kill == nil || ld.kill.damage == nil)
+	r.segment.MarkUnsynced(r.unsyncedPos)
 	ld.l.epochs.Replace(ld.l.epochs.History()) // CloseAll overwrites the file in place
 	ld.l.awaitsRewrite.Store(true)
 }

@@ -3,7 +3,6 @@ package storage
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"syscall"
@@ -93,20 +92,18 @@ func TestRefusedWritesAreStoredAfterARestart(t *testing.T) {
 			return e.log.Flush(-1)
 		},
 	} {
-		for _, intact := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, intact=%v", name, intact), func(t *testing.T) {
-				e := newRefusedEnv(t)
-				e.openWith(intact)
-				check(t, store(e))
-				e.expectAllOnDisk()
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			e := newRefusedEnv(t)
+			e.openAndDescribe()
+			check(t, store(e))
+			e.expectAllOnDisk()
+		})
 	}
 }
 
 func TestRefusedRecordsAreStoredWithoutRoomForIndexes(t *testing.T) {
 	e := newRefusedEnv(t)
-	e.openWith(true)
+	e.openAndDescribe()
 	e.faults.Set(errfs.Rule{Op: errfs.Write, Err: syscall.ENOSPC})
 	if err := e.log.SyncRecords(); !Transient(err) || !e.log.AwaitsFlush() {
 		t.Fatalf("without room for the records, the sync returned %v", err)
@@ -124,7 +121,7 @@ func TestRefusedRecordsAreStoredWithoutRoomForIndexes(t *testing.T) {
 func TestRefusedWritesSurviveEvictionUnderWriteBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newRefusedEnv(t)
-		want := e.openWith(true).records
+		want := e.openAndDescribe().records
 		w := NewWriteBehind(WriteBehindOptions{Clock: clock.System{}, Report: func(_ *Log, err error) { t.Error(err) }})
 		w.Watch(e.log)
 		go w.RunWrites(t.Context())
@@ -138,7 +135,7 @@ func TestRefusedWritesSurviveEvictionUnderWriteBehind(t *testing.T) {
 
 func TestRecordsEvictedBeforeTheirRewriteAreNotCommitted(t *testing.T) {
 	e := newRefusedEnv(t)
-	e.openWith(true)
+	e.openAndDescribe()
 	check(t, e.mem.Evict(testDir))
 	if err := e.log.SyncRecords(); !DiskFailed(err) {
 		t.Errorf("the sync returned %v", err)
@@ -156,12 +153,12 @@ func TestRecoveryWritesNoRecordsAndFlushSkipsSyncedOnes(t *testing.T) {
 	e.clean = false
 	e.log.Abandon()
 	faults.Set(errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.EIO})
-	e.openWith(true)
+	e.openAndDescribe()
 	check(t, e.log.Close())
 
 	refused := newRefusedEnv(t)
 	refused.faults.Set(errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.EIO})
-	refused.openWith(true)
+	refused.openAndDescribe()
 }
 
 // The records are on the disk here, but the next process cannot know that.
@@ -175,7 +172,7 @@ func TestInterruptedRewriteKeepsStoredRecords(t *testing.T) {
 		e.log.Abandon()
 		mem, faults := e.fs.(*memfs.FS), errfs.Wrap(e.fs)
 		e.fs = faults
-		want := e.openWith(true).records
+		want := e.openAndDescribe().records
 		var cut *memfs.FS
 		cutPower := func() { cut = mem.Crash(rng.New(uint64(at))) }
 		faults.Set(errfs.Rule{Skip: at, Count: 1, Err: syscall.ENOSPC, Short: 1000, Before: cutPower})
@@ -185,7 +182,7 @@ func TestInterruptedRewriteKeepsStoredRecords(t *testing.T) {
 				continue
 			}
 			e.fs = disk
-			if got := e.openWith(false).records; !slices.Equal(got, want) {
+			if got := e.openAndDescribe().records; !slices.Equal(got, want) {
 				t.Fatalf("interrupted at operation %d: the log has %v, not %v", at, got, want)
 			}
 		}
@@ -203,7 +200,7 @@ func TestRefusedEpochsAreStoredAfterARestart(t *testing.T) {
 	check(t, err)
 	check(t, e.mem.FailWriteback(testDir))
 	e.log.Abandon()
-	e.openWith(false)
+	e.openAndDescribe()
 	check(t, e.log.Close())
 	e.expectAllOnDisk()
 }
@@ -220,24 +217,6 @@ func TestRefusedTopicIDIsStoredAfterARestart(t *testing.T) {
 	}
 }
 
-func TestDamageKeptAfterAKillDoesNotFailTheFlush(t *testing.T) {
-	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 100 })
-	for range 10 {
-		e.append(spec{size: 200})
-	}
-	check(t, e.log.view.Load().active().WriteOut())
-	e.log.Abandon()
-	e.flipBit(firstFile(segment.ExtLog), 8*100)
-	o := e.options()
-	o.Evidence.Intact = true
-	l, err := openLocal(o)
-	check(t, err)
-	check(t, l.Flush(-1))
-	if l.RecoveryPoint() != 10 {
-		t.Errorf("the recovery point is %d", l.RecoveryPoint())
-	}
-}
-
 func TestSegmentsBeforeTheResumePointAreNotRewritten(t *testing.T) {
 	e, faults := faulty(t, nil)
 	e.append(spec{})
@@ -248,6 +227,6 @@ func TestSegmentsBeforeTheResumePointAreNotRewritten(t *testing.T) {
 	e.clean = false
 	e.log.Abandon()
 	faults.Set(errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.EIO})
-	e.openWith(true)
+	e.openAndDescribe()
 	check(t, e.log.Close())
 }

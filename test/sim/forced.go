@@ -11,7 +11,6 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/logend"
 	"weir/internal/storage"
-	"weir/internal/storage/audit"
 	"weir/internal/storage/segment"
 )
 
@@ -80,10 +79,6 @@ func (l *ledger) isCovered(other logend.End) bool {
 		end := logend.End{Epoch: logend.NoEpoch, Offset: log.LogEnd()}
 		if epoch, ok := log.EpochAt(end.Offset); ok {
 			end.Epoch = epoch
-		}
-		lacksPrefix := log.Audit(l.t.newest.LeaderEpoch).Findings.Has(audit.MissingPrefix)
-		if mark, applies := log.CommitMark(); applies && !lacksPrefix {
-			end.Epoch = max(end.Epoch, mark.LeaderEpoch)
 		}
 		return end.Covers(other)
 	})

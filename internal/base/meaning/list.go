@@ -86,7 +86,7 @@ func listConfigs() Section {
 			{"0.5", quotePrefix(BackupSourcePrefix) + " as a link's source cluster", "a restore from a backup", ""},
 			{"0.4", quotePrefix(LossPrefix) + lossOwners, "[losses](guarantees.md#losses)", ""},
 			{"0.9", quote(WitnessedLossSuffix) + " after such a loss",
-				"its election had a [witness](guarantees.md#elections-after-a-crash)", ""},
+				"no committed record was lost; only 0.9 writes and reads it", ""},
 			{"0.5", quotePrefix(ProtectedTopicPrefix, ProtectedNamesPrefix), "protected topics", ""},
 			{"0.6", quotePrefix(ExemptTopicPrefix), "no prefix protects the topic with this name and id", ""},
 			{"0.6", quotePrefix(RetentionFloorPrefix), "[retention floors](guarantees.md#retention)", ""},

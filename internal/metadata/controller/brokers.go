@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/topicset"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -41,12 +42,7 @@ func (c *Core) RegisterBroker(s Step, req *kmsg.BrokerRegistrationRequest) Resul
 		}))
 		c.soft.registeredMs[b.ID] = s.NowMs
 		if !arrivesComplete(img, req) {
-			c.addWitness(img, b)
-			lossy := !stoppedCleanly(req, stored)
-			recs = c.changeAll(img, brokerLeft{id: b.ID, lossy: lossy}, inISR(img, b.ID))
-			if lossy {
-				recs = append(recs, c.revokeEligibility(img, b.ID)...)
-			}
+			recs = c.leaveAtRestart(img, b, stoppedCleanly(req, stored))
 		}
 	}
 	resp.BrokerEpoch = b.Epoch
@@ -73,9 +69,34 @@ func stoppedCleanly(req *kmsg.BrokerRegistrationRequest, previous *image.Broker)
 	return req.Version < 3 || previous != nil && req.PreviousBrokerEpoch == previous.Epoch
 }
 
-// revokeEligibility returns the records that take a broker out of every ELR.
-func (c *Core) revokeEligibility(img *image.Image, id int32) []records.Versioned {
+// leaveAtRestart returns the records that take a new incarnation of a broker out of every ISR. After an unclean stop
+// it stays eligible only for the topics of which it has every acknowledged record on disk.
+func (c *Core) leaveAtRestart(img *image.Image, b *image.Broker, isClean bool) []records.Versioned {
+	flushed := b.FlushedTopics()
+	var complete, lossy []image.PartitionID
+	for _, id := range inISR(img, b.ID) {
+		t, _ := img.TopicByID(id.Topic)
+		if isClean || flushed.Has(t.Name) {
+			complete = append(complete, id)
+		} else {
+			lossy = append(lossy, id)
+		}
+	}
+	recs := c.changeAll(img, brokerLeft{id: b.ID}, complete)
+	recs = append(recs, c.changeAll(img, brokerLeft{id: b.ID, lossy: true}, lossy)...)
+	if isClean {
+		return recs
+	}
+	return append(recs, c.revokeEligibility(img, b.ID, flushed)...)
+}
+
+// revokeEligibility returns the records that take a broker out of every ELR, except those of some topics.
+func (c *Core) revokeEligibility(img *image.Image, id int32, except topicset.Set) []records.Versioned {
 	eligible := matching(img.PartitionsOn(id), func(p *image.Partition) bool { return slices.Contains(p.ELR, id) })
+	eligible = slices.DeleteFunc(eligible, func(partition image.PartitionID) bool {
+		t, _ := img.TopicByID(partition.Topic)
+		return except.Has(t.Name)
+	})
 	return c.changeAll(img, brokerLeft{id: id, lossy: true}, eligible)
 }
 
@@ -91,7 +112,8 @@ func (c *Core) UnregisterBroker(s Step, req *kmsg.UnregisterBrokerRequest) Resul
 		resp.ErrorCode, resp.ErrorMessage = err.Code, err.text()
 		return Result{Response: resp, Err: err}
 	}
-	recs := append(c.changeAll(s.Image, brokerLeft{id: id}, inISR(s.Image, id)), c.revokeEligibility(s.Image, id)...)
+	recs := c.changeAll(s.Image, brokerLeft{id: id}, inISR(s.Image, id))
+	recs = append(recs, c.revokeEligibility(s.Image, id, topicset.Set{})...)
 	if registered {
 		recs = append(recs, records.Versioned{Record: &records.UnregisterBrokerRecord{BrokerID: id, BrokerEpoch: b.Epoch}})
 	}

@@ -85,7 +85,6 @@ func (c *Core) alterEach(s Step, named []image.Resource, validateOnly bool, alte
 		recs = nil
 	}
 	c.electSoon(s, recs)
-	c.dropWitnessesOfOldMinISR(s.Image, recs)
 	return recs, refusals
 }
 

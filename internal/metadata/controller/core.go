@@ -101,7 +101,6 @@ type soft struct {
 	tokenIDs         map[[sha256.Size]byte]string // by the digest of their HMAC; nil until needed
 
 	recoveries         map[image.PartitionID]*recovery
-	witnesses          map[image.PartitionID]witnesses
 	probers            map[BrokerRef]*prober
 	registeredMs       map[int32]int64 // registrations within the last session timeout
 	recheckMs          map[int32]int64 // when to check the leaderless partitions of a broker
@@ -118,7 +117,6 @@ func newSoft(active bool) soft {
 		active:       active,
 		brokers:      map[int32]*session{},
 		recoveries:   map[image.PartitionID]*recovery{},
-		witnesses:    map[image.PartitionID]witnesses{},
 		probers:      map[BrokerRef]*prober{},
 		registeredMs: map[int32]int64{},
 		recheckMs:    map[int32]int64{},
@@ -166,8 +164,7 @@ type Result struct {
 
 	Measurements []Measurement
 	Probes       []Probe
-	Compared     []image.PartitionID // elections among Records that compared every replica, or had a witness
-	Witnessed    []image.PartitionID // those whose winner has all that a witness has, and so every committed record
+	Compared     []image.PartitionID // elections among Records that compared every replica
 }
 
 // Error is a refusal: Kafka's error code and the text for the client, "" for none.

@@ -244,12 +244,3 @@ func TestExistingClusterKeepsItsMinimum(t *testing.T) {
 		e.expectMinimum("t", 1)
 	}
 }
-
-func TestJoiningReplicaIsNoWitness(t *testing.T) {
-	e := newRecoveryEnv(t, "")
-	e.do("create t assign0=(1)", setMinISR(2), "reassign t-0 to=(1,2,3)", "isr t-0 isr=(1,2)", "dead brokers=2")
-	e.startFlushed(2)
-	if len(e.core.soft.witnesses) > 0 {
-		t.Errorf("broker 1 can commit alone, but there are witnesses: %v", e.core.soft.witnesses)
-	}
-}

@@ -36,7 +36,6 @@ func (c *Core) changeAll(img *image.Image, e brokerEvent, partitions []image.Par
 		if shared, changed := v.Record.(*records.PartitionChangeRecord); changed {
 			r := *shared
 			r.PartitionID = id.Partition
-			c.carryWitnesses(id, p, e, &r)
 			recs = append(recs, records.Versioned{Record: &r, Version: v.Version})
 		}
 	}

@@ -135,7 +135,6 @@ func (c *Core) adjustMinimum(img *image.Image, t *image.Topic, cluster clusterMi
 		return nil
 	}
 	recs := []records.Versioned{image.ConfigRecord(res, keyMinISR, new(meaning.LoweredMinISR))}
-	c.dropWitnessesOfOldMinISR(img, recs)
 	if !hasPartition(t, func(p *image.Partition) bool { return len(p.ELR) > 0 }) {
 		return recs
 	}

@@ -29,7 +29,6 @@ func (c *Core) checkLeaderless(nowMs int64, d *image.Delta, res *Result) {
 		return
 	}
 	img := d.Image()
-	c.dropOutdatedWitnessesOn(img, brokers)
 	if !all {
 		c.recoverLeaderless(nowMs, leaderlessOn(img, brokers), d, res)
 		c.soft.nextUncleanMs = min(c.soft.nextUncleanMs, nowMs+recoveryCheckMs) // which also frees what has ended
@@ -38,7 +37,6 @@ func (c *Core) checkLeaderless(nowMs int64, d *image.Delta, res *Result) {
 	overdue, finished := c.recoverLeaderless(nowMs, img.Leaderless(), d, res)
 	c.warnOfOverdue(nowMs, overdue, res)
 	if finished {
-		c.dropOutdatedWitnesses(img)
 		c.dropEndedRecoveries(img)
 	}
 }

@@ -17,11 +17,11 @@ import (
 // (probe.go) and the most complete one wins. What differs is whose reports the election waits for:
 //
 //	by default                               every replica on a registered broker
-//	with a witness (witnesses.go)            every live replica, and at least two
 //	after Options.RecoveryTimeoutMs          every live replica, and at least a majority
 //	unclean election, enabled or requested   every live replica
 //
 // A live replica that stays silent for a session timeout no longer counts as live. One that is loading its log does.
+// The same reports serve the election of an eligible replica that has crashed; see crashed.go.
 // A damaged replica wins only as a last resort, and is waited for only if it may reach further than the winner.
 
 const (
@@ -42,6 +42,7 @@ type recovery struct {
 type candidate struct {
 	brokerEpoch   int64
 	withdrawn     bool // it is listed in the LOST directory, or in another that its broker does not have online
+	liveSinceMs   int64
 	silentSinceMs int64
 	end           *logend.End // nil until it has reported
 	bound         *logend.End // in place of end, if it is damaged
@@ -133,7 +134,7 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 		}
 		x, withdrawn := r.replicas[id], !standing.IsOnline(img, p, id)
 		if x == nil || x.brokerEpoch != b.Epoch || x.withdrawn != withdrawn {
-			x = &candidate{brokerEpoch: b.Epoch, withdrawn: withdrawn, silentSinceMs: nowMs}
+			x = &candidate{brokerEpoch: b.Epoch, withdrawn: withdrawn, liveSinceMs: nowMs, silentSinceMs: nowMs}
 			r.replicas[id] = x
 		}
 		if x.end == nil { // also a damaged one, which may recover
@@ -156,10 +157,15 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 	topic, _ := img.TopicByID(id.Topic)
 	p, r := img.Partition(id), c.soft.recoveries[id]
 	complete := r.covers(t.reported, slices.Concat(t.silent, t.absent))
-	witnessed := c.isWitnessed(img, id, t, nowMs)
 	majority := c.o.RecoveryTimeoutMs > 0 && nowMs-r.sinceMs >= c.o.RecoveryTimeoutMs && 2*len(t.reported) > len(p.Replicas)
 	e := uncleanElection{requested: nowMs < r.forcedUntilMs, winner: nobody}
-	if complete || witnessed || (e.requested || c.uncleanEnabled(img, topic.Name) || majority) && !t.expected {
+	hurry := e.requested || c.uncleanEnabled(img, topic.Name)
+	kind := "unclean recovery"
+	switch crashed := r.listCrashed(img, topic.Name, p, t); {
+	case len(crashed) > 0:
+		e.winner, e.isClean = c.chooseCrashed(nowMs, img, id, t, crashed, hurry), true
+		kind = "recovery after a crash"
+	case complete || (hurry || majority) && !t.expected:
 		e.winner = r.winner(p, t)
 	}
 	v, _ := c.change(img, topic, id.Partition, p, e)
@@ -168,14 +174,12 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 		return false
 	}
 	res.Records = append(res.Records, v)
-	if witnessed || complete && len(t.reported)+len(t.silent)+len(t.absent) == len(p.Replicas) {
+	if complete && len(t.reported)+len(t.silent)+len(t.absent) == len(p.Replicas) {
 		res.Compared = append(res.Compared, id)
 	}
-	if c.hasWitness(img, id, t) {
-		res.Witnessed = append(res.Witnessed, id)
-	}
 	if len(t.reported) > 0 {
-		res.Notes = append(res.Notes, fmt.Sprintf("unclean recovery of %s-%d elects broker %d: %s", topic.Name, id.Partition, leader, r.list(p)))
+		res.Notes = append(res.Notes,
+			fmt.Sprintf("%s of %s-%d elects broker %d: %s", kind, topic.Name, id.Partition, leader, r.list(p)))
 	}
 	return true
 }
@@ -202,17 +206,7 @@ func (r *recovery) winner(p *image.Partition, t tally) int32 {
 		}
 		return silent[max(0, slices.IndexFunc(silent, func(b int32) bool { return slices.Contains(p.LastKnownELR, b) }))]
 	}
-	ends := make([]logend.End, len(ids))
-	for i, id := range ids {
-		ends[i] = *r.replicas[id].end
-	}
-	best := logend.Best(ends)
-	for i, id := range ids {
-		if ends[i] == ends[best] && !r.replicas[id].lacksPrefix {
-			return id
-		}
-	}
-	return ids[best]
+	return r.findBest(ids)[0]
 }
 
 // findFurthest returns those of some damaged replicas whose files reach furthest.

@@ -21,7 +21,6 @@ type recoveryEnv struct {
 	starts int
 	warned string // about probes
 
-	witnessed int // elections that are said to lose no committed record
 }
 
 func newRecoveryEnv(t *testing.T, clusterArgs string) *recoveryEnv {
@@ -62,7 +61,6 @@ func (e *recoveryEnv) respond(p Probe, r logend.Report) {
 	}
 	res := e.core.Probed(e.step(), p, reports)
 	e.warned += strings.Join(res.Warnings, "\n")
-	e.witnessed += len(res.Witnessed)
 	e.apply(res)
 }
 
@@ -78,7 +76,6 @@ func (e *recoveryEnv) expect(ms int64, leader int32) {
 			}
 		}
 		res := e.core.Tick(e.step())
-		e.witnessed += len(res.Witnessed)
 		e.apply(res)
 		for _, p := range res.Probes {
 			if r, ok := e.logs[p.Broker.ID]; ok {

@@ -25,6 +25,7 @@ type transition struct {
 	unclean                permission
 	preferFirst, onlyFirst bool
 	holdMove, untrusted    bool
+	winnerIsClean          bool
 	reviewsLeader          bool // a leader that gives way is replaced
 }
 
@@ -66,7 +67,7 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 	switch {
 	case elected && !clean:
 		n.ISR, n.ELR, n.Recovering = []int32{leader}, nil, true
-	case elected && len(n.ISR) == 0:
+	case elected && !slices.Contains(n.ISR, leader):
 		n.ISR, n.ELR = []int32{leader}, without(n.ELR, leader)
 	case len(n.ISR) == 0 && !hasELR:
 		n.ISR = p.ISR
@@ -109,9 +110,21 @@ func (t *transition) available(id int32) bool {
 	return id != t.left && standing.IsOnline(t.img, t.stored, id)
 }
 
-// candidate reports whether a replica can lead without losing a committed record.
+// eligible reports whether a replica is known to have every committed record.
+func (t *transition) eligible(id int32) bool {
+	return !t.untrusted && standing.IsEligible(t.next.ISR, t.next.ELR, id)
+}
+
+// candidate reports whether a replica can lead at once without losing a committed record.
 func (t *transition) candidate(id int32) bool {
-	return !t.untrusted && standing.IsEligible(t.next.ISR, t.next.ELR, id) && t.available(id)
+	return t.eligible(id) && t.available(id) && !t.awaitsComparison(id)
+}
+
+// awaitsComparison reports whether an eligible replica leads only after the logs have been compared; see crashed.go.
+// One that is in the ISR of a leader has been compared by fetching.
+func (t *transition) awaitsComparison(id int32) bool {
+	isInSync := t.stored.Leader != image.NoLeader && slices.Contains(t.next.ISR, id)
+	return !isInSync && len(t.next.Replicas) > 1 && hasCrashed(t.img, id, t.topic.Name)
 }
 
 func (t *transition) listCandidates() []int32 {
@@ -126,7 +139,7 @@ func (t *transition) suitable(id int32) bool {
 	return t.candidate(id) && !t.core.givesWay(t.img, id, t.listCandidates())
 }
 
-// elect returns the next leader, and whether it is a candidate.
+// elect returns the next leader, and whether it has every committed record.
 func (t *transition) elect() (leader int32, clean bool) {
 	replicas := t.next.Replicas
 	first := standing.ChooseLeader(t.img, t.core.getStance, t.listCandidates())
@@ -138,14 +151,14 @@ func (t *transition) elect() (leader int32, clean bool) {
 	case first != image.NoLeader:
 		return first, true
 	case t.winner != nobody:
-		return t.winner, false
+		return t.winner, t.winnerIsClean
 	case len(replicas) == 1 && t.available(replicas[0]):
 		return replicas[0], false
 	case t.unclean == allowed || t.unclean == ifConfigured && t.core.uncleanEnabled(t.img, t.topic.Name):
 		// If several are alive, unclean recovery has to compare their logs.
 		alive := slices.DeleteFunc(list(replicas), func(id int32) bool { return !t.available(id) && !t.core.starting(id) })
 		if len(alive) == 1 && t.available(alive[0]) {
-			return alive[0], false
+			return alive[0], t.eligible(alive[0])
 		}
 	}
 	return image.NoLeader, false

@@ -1,7 +1,6 @@
 package image
 
 import (
-	"slices"
 	"strings"
 
 	"weir/internal/base/meaning"
@@ -11,7 +10,7 @@ import (
 // maxFlushedText keeps the feature's name within the 32,767 bytes that Apache Kafka allows for a string.
 const maxFlushedText = 30_000
 
-// FlushedFeature is listed by a registration whose broker had flushed every record of these topics when it lost power.
+// FlushedFeature is listed by a registration whose broker has crashed with all its records of these topics on disk.
 // Like MirrorFeature, it is never finalized. It reports false if there is nothing to list, or too much.
 func FlushedFeature(topics topicset.Set) (FeatureRange, bool) {
 	if topics.IsAll() {
@@ -33,12 +32,4 @@ func (b *Broker) FlushedTopics() topicset.Set {
 		}
 	}
 	return topicset.Set{}
-}
-
-// HaveFlushed reports whether each of some brokers has returned from a power cut with all its records of a topic.
-func (i *Image) HaveFlushed(brokers []int32, topic string) bool {
-	return !slices.ContainsFunc(brokers, func(id int32) bool {
-		b, registered := i.Broker(id)
-		return !registered || !b.FlushedTopics().Has(topic)
-	})
 }

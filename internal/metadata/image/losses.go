@@ -26,7 +26,6 @@ type Loss struct {
 	Epoch          int32 // the winner's leader epoch
 	TimeMs         int64
 	NextProducerID int64 // every lower id may have lost records
-	Witnessed      bool  // a replica had flushed every committed record, so the loss is no reason to warn
 }
 
 // Losses lists those of one partition, oldest first.
@@ -38,11 +37,6 @@ func (l Losses) Last() Loss {
 		return Loss{}
 	}
 	return l[len(l)-1]
-}
-
-// IsWitnessed reports whether the leader of an epoch was elected with a witnessed loss.
-func (l Losses) IsWitnessed(leaderEpoch int32) bool {
-	return l.Last().Witnessed && l.Last().Epoch == leaderEpoch
 }
 
 // Since returns the losses that happened at or after a time.
@@ -120,8 +114,7 @@ func (d *Delta) AddsLoss(topic uuid.UUID) bool {
 }
 
 // WithLosses returns a controller's records, preceded by a loss for each election among them that leaves its leader recovering.
-// Flushed topics get one too, because the disks that held their newest records may have been replaced.
-func (i *Image) WithLosses(recs []records.Versioned, nowMs int64, witnessed ...PartitionID) []records.Versioned {
+func (i *Image) WithLosses(recs []records.Versioned, nowMs int64) []records.Versioned {
 	if i.latestMs > nowMs { // a machine without a battery for its clock returns from a power cut in the past
 		nowMs = i.latestMs + idleWriteMs
 	}
@@ -136,7 +129,6 @@ func (i *Image) WithLosses(recs []records.Versioned, nowMs int64, witnessed ...P
 		if p != nil && r.Leader != p.Leader && (r.LeaderRecoveryState == 1 || p.Recovering && r.LeaderRecoveryState != 0) {
 			earlier := i.Losses(id)
 			loss := Loss{Epoch: p.LeaderEpoch + 1, TimeMs: earlier.Stamp(nowMs), NextProducerID: i.NextProducerID()}
-			loss.Witnessed = slices.Contains(witnessed, id)
 			// A recovering leader takes no writes, so a clean election in its place loses nothing further.
 			clean := slices.Contains(p.ISR, r.Leader) || slices.Contains(p.ELR, r.Leader)
 			if p.Recovering && clean && len(earlier) > 0 {
@@ -157,9 +149,6 @@ func encodeLosses(id PartitionID, losses Losses) records.Versioned {
 	fields := make([]string, len(losses))
 	for i, l := range losses {
 		fields[i] = fmt.Sprintf("%d:%d:%d", l.Epoch, l.TimeMs, l.NextProducerID)
-		if l.Witnessed {
-			fields[i] += meaning.WitnessedLossSuffix
-		}
 	}
 	owner := Resource{ResourceBroker, strconv.Itoa(meaning.FirstLossBroker - int(id.Topic[0]+byte(id.Partition)))}
 	return ConfigRecord(owner, fmt.Sprintf("%s%s.%d", lossPrefix, id.Topic, id.Partition), new(strings.Join(fields, ",")))
@@ -178,7 +167,7 @@ func decodeLosses(r *records.ConfigRecord) (id PartitionID, losses Losses, ok bo
 	}
 	id.Partition = int32(partition)
 	for field := range strings.SplitSeq(*r.Value, ",") {
-		l := Loss{Witnessed: strings.HasSuffix(field, meaning.WitnessedLossSuffix)}
+		var l Loss
 		if _, err := fmt.Sscanf(field, "%d:%d:%d", &l.Epoch, &l.TimeMs, &l.NextProducerID); err != nil {
 			return id, nil, false
 		}

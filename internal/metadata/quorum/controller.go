@@ -168,7 +168,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		untilMs := n.o.ClockGuard.Bounds().StampMs(v.Now) + n.o.FormerSettings.Milliseconds()
 		r.Records = n.o.Core.WithFormerSettings(v.State, r.Records, untilMs)
 		r.Records = n.o.Core.WithMinimums(v.State, r.Records)
-		r.Records = v.State.WithLosses(r.Records, v.Now.UnixMilli(), r.Witnessed...)
+		r.Records = v.State.WithLosses(r.Records, v.Now.UnixMilli())
 		size, err := encodedSize(r.Records)
 		if err == nil && r.Response != nil {
 			err = checkReplay(v.State, r.Records)
@@ -210,9 +210,6 @@ func (n *Node) tellUnclean(res controller.Result, img *image.Image) {
 		}
 		id := image.PartitionID{Topic: r.TopicID, Partition: r.PartitionID}
 		p := img.Partition(id)
-		if slices.Contains(res.Witnessed, id) || isOnlyReplicaFlushed(img, id) {
-			continue // no committed record is lost
-		}
 		n.unclean.Add(1)
 		if p == nil || len(p.Replicas) == 1 || slices.Contains(res.Compared, id) {
 			continue // no replica has more than the new leader
@@ -224,15 +221,6 @@ func (n *Node) tellUnclean(res controller.Result, img *image.Image) {
 		n.o.Logger.Warn("unclean leader election: acknowledged records may be lost",
 			"partition", fmt.Sprintf("%s-%d", name, r.PartitionID), "leader", r.Leader, "last_known_leader", p.LastKnownELR)
 	}
-}
-
-func isOnlyReplicaFlushed(img *image.Image, id image.PartitionID) bool {
-	p := img.Partition(id)
-	if p == nil || len(p.Replicas) > 1 {
-		return false
-	}
-	t, _ := img.TopicByID(id.Topic)
-	return img.HaveFlushed(p.Replicas, t.Name)
 }
 
 // UncleanElections counts the elections decided here that may have lost records.

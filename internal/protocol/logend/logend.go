@@ -14,6 +14,12 @@ type End struct {
 // Covers reports whether the other log would not win against this one.
 func (e End) Covers(other End) bool { return Best([]End{e, other}) == 0 }
 
+// Continues reports whether this log is known to hold all of the other one, and more. Only one leader writes in an
+// epoch, so of two logs that end in the same epoch, one is the beginning of the other.
+func (e End) Continues(other End) bool {
+	return e.Offset > other.Offset && (e.Epoch == other.Epoch || other.Offset == 0)
+}
+
 // Best returns the index of the most complete log: the highest last epoch, then the highest end offset, then the first.
 // A log without epochs may still hold records, so it competes by its end offset alone. Best returns -1 for no logs.
 func Best(ends []End) int {

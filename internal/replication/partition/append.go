@@ -33,8 +33,7 @@ type AppendRequest struct {
 	Unverified bool
 	// AfterGap accepts any sequence number; see FollowsLostBatches.
 	AfterGap bool
-	// Quiet leaves two calls to the caller: the log's WriteExtent, before it responds, and Tell.
-	// A request for several replicas then costs one write of extents, and wakes each reader once.
+	// Quiet leaves the call of Tell to the caller, so that a request for several replicas wakes each reader once.
 	Quiet bool
 	// InEpoch, when set, refuses the append in any other leader epoch. It is for
 	// records that were decided on from what the log held in that epoch.
@@ -114,7 +113,7 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	}
 	a, err := r.Log().Append(checked.Batch, storage.Append{
 		LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified,
-		AfterGap: q.AfterGap, DeferExtent: q.Quiet, Refusal: refusal,
+		AfterGap: q.AfterGap, Refusal: refusal,
 		DeferSync: q.Acks != AcksLeader, // that response waits for no commit, which would cover the sync
 	})
 	if err == nil && a.Duplicate {

@@ -75,8 +75,6 @@ type Options struct {
 	AllowRefetch func(r *Replica, lagging bool) bool
 	// InISR, if set, reports whether the replica is known to have been in the ISR during a leader epoch.
 	InISR func(r *Replica, leaderEpoch int32) bool
-	// Marked, if set, is called when the log has a storage.CommitMark to be stored. It must not block.
-	Marked func()
 	// Waited, if set, is called with how long a follower took to confirm an append. It must not block.
 	Waited func(follower int32, w isr.Wait)
 }
@@ -110,7 +108,6 @@ type Replica struct {
 	truncating   func(*Replica, int64, bool) error
 	allowRefetch func(*Replica, bool) bool
 	inISR        func(*Replica, int32) bool
-	marked       func()
 	waited       func(int32, isr.Wait)
 	announced    atomic.Pointer[announced] // see checkHole
 	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
@@ -183,14 +180,11 @@ func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
-		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked,
+		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer,
 		waited: o.Waited,
 	}
 	if r.syncer == nil {
 		r.syncer = new(Syncer)
-	}
-	if r.marked == nil {
-		r.marked = func() {}
 	}
 	r.log.Store(o.Log)
 	r.protectedIn.Store(None)
@@ -335,10 +329,6 @@ func (r *Replica) SwapLog(promote func(old *storage.Log) (*storage.Log, error)) 
 	next.SetMirroredEnd(r.copiedEnd())
 	if s := r.status.Load(); s.Leading { // no batch may have told the copy of this epoch yet
 		next.AssignEpoch(s.LeaderEpoch, s.EpochStart)
-	}
-	if mark, applies := r.Log().CommitMark(); applies {
-		next.SetCommitMark(mark)
-		r.marked()
 	}
 	r.log.Store(next)
 	return true, nil
@@ -509,7 +499,7 @@ func (r *Replica) notify(n News) {
 // the producers that waited for it. mu is held.
 func (r *Replica) publishLocked() {
 	hw := r.mu.leader.HighWatermark()
-	r.setHighWatermarkLocked(hw)
+	r.Log().SetHighWatermark(hw)
 	for r.mu.waits.Len() > 0 && r.mu.waits[0].until <= hw {
 		var err error
 		if !r.mu.leader.Enough() {
@@ -517,18 +507,6 @@ func (r *Replica) publishLocked() {
 		}
 		r.mu.waits.pop().decide(err)
 	}
-}
-
-// setHighWatermarkLocked gives a leader's log its high watermark, and marks a commit of inherited records.
-func (r *Replica) setHighWatermarkLocked(hw int64) {
-	log, s := r.Log(), r.status.Load()
-	if hw <= s.EpochStart && hw > log.HighWatermark() {
-		isNew := log.MarkCommit(s.LeaderEpoch, s.EpochStart)
-		if isNew {
-			r.marked()
-		}
-	}
-	log.SetHighWatermark(hw)
 }
 
 func (r *Replica) notEnoughLocked(after bool) error {

@@ -10,15 +10,6 @@ import (
 // Epoch is a leader epoch and the offset at which it begins.
 type Epoch = epoch.Entry
 
-// Extent is how much a log holds.
-type Extent struct {
-	End      int64
-	Segments int32 // without an empty last one, which recovery may drop
-}
-
-// Covers reports whether e is at least as much as other.
-func (e Extent) Covers(other Extent) bool { return e.End >= other.End && e.Segments >= other.Segments }
-
 // Listing names the closed segments that a running log had at some moment. After a crash it is the only evidence of a segment
 // that was removed together with its indexes. Weir withdraws it before it deletes any of them; Apache Kafka does not.
 type Listing struct {
@@ -43,8 +34,8 @@ type Expected struct {
 	Spliced []int64
 	// Listing is the last one before a crash.
 	Listing Listing
-	// Recorded is the extent at the moment when the process was killed.
-	Recorded Extent
+	// SyncedEnd is an offset below which the journal knows that the records were on disk.
+	SyncedEnd int64
 	// Contiguous means that nothing above Cleaned is known to have been compacted, and that a power cut may have left gaps.
 	Contiguous bool
 }
@@ -72,14 +63,6 @@ type Found struct {
 func (f *Found) first() int64 { return f.Segments[0].Base }
 
 func (f *Found) last() Segment { return f.Segments[len(f.Segments)-1] }
-
-func (f *Found) extent() Extent {
-	e := Extent{End: f.End, Segments: int32(len(f.Segments))}
-	if f.last().Empty {
-		e.Segments--
-	}
-	return e
-}
 
 // absent returns, in ascending order, those of the named segments that the log does not have before its last one.
 func absent(f *Found, named []int64) []int64 {
@@ -124,11 +107,6 @@ func mayHaveLeft(e *Expected, f *Found, base int64) bool {
 // when it deletes. Weir keeps one more offset, but has stored the log start by then.
 func (f *Found) epochsBeginBelow(offset int64) bool {
 	return f.EpochFile != nil && f.EpochFile.StartOffset < offset
-}
-
-// fewerSegments reports whether a killed log ends where it did, but has lost segments that it was not deleting.
-func fewerSegments(e *Expected, f *Found) bool {
-	return f.End == e.Recorded.End && !f.extent().Covers(e.Recorded) && len(f.Retiring) == 0
 }
 
 // extended reports whether a cleanly closed log has a segment that begins above its end of that time.

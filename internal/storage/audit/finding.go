@@ -12,7 +12,7 @@ type Kind string
 
 // The kinds of findings.
 const (
-	// ShortTail means that the log ends earlier than it did, or has fewer segments.
+	// ShortTail means that the log ends earlier than it did.
 	ShortTail Kind = "short tail"
 	// Diverged means that the log has other records below its high watermark than were committed.
 	Diverged Kind = "diverged"
@@ -50,10 +50,7 @@ func (f Findings) Has(kind Kind) bool {
 
 // OnlyPrefix reports whether the oldest segments are missing, and that explains all findings.
 func (f Findings) OnlyPrefix() bool {
-	return f.Has(MissingPrefix) && !slices.ContainsFunc(f, func(one Finding) bool {
-		onlyFewerSegments := one.Kind == ShortTail && one.Offset == one.End
-		return one.Kind != MissingPrefix && !onlyFewerSegments
-	})
+	return len(f) > 0 && !slices.ContainsFunc(f, func(one Finding) bool { return one.Kind != MissingPrefix })
 }
 
 // Permanent returns the findings that following a leader does not resolve. Fetching only changes the end of a log.

@@ -8,14 +8,14 @@ import (
 // Compare returns the ways in which a log differs from its past, by these rules:
 //
 //	finding        evidence                                        explained by
-//	ShortTail      the extent, a clean shutdown's checkpoints
+//	ShortTail      the checkpoints, the journal
 //	Diverged       the committed epochs
 //	MissingPrefix  the inventory                                   the log start
 //	               leftover indexes                                also an interrupted deletion
-//	               the listing, the extent, the epoch file         also an epoch file that was shortened
+//	               the listing, the epoch file                     also an epoch file that was shortened
 //	Gap            the inventory                                   the log start
 //	               leftover indexes                                also an interrupted compaction
-//	               the listing, the extent, Contiguous             also the cleaner's checkpoint
+//	               the listing, Contiguous                         also the cleaner's checkpoint
 //	Surplus        segments that a clean shutdown did not leave
 //	               segments that follow other records              the log start
 func Compare(expected Expected, found Found) Findings {
@@ -32,7 +32,7 @@ func Compare(expected Expected, found Found) Findings {
 func NeedsEnds(expected Expected, found Found) bool {
 	e, f := &expected, &found
 	inside := slices.ContainsFunc(lost(e, f), func(base int64) bool { return base > f.first() })
-	return inside || e.Contiguous || fewerSegments(e, f) || extended(e, f)
+	return inside || e.Contiguous || extended(e, f)
 }
 
 // CheckEpoch returns a finding if newest, the highest leader epoch that recovery found in a batch but not in the epoch file, is
@@ -46,19 +46,16 @@ func CheckEpoch(newest Epoch, current int32) Findings {
 }
 
 func shortTail(e *Expected, f *Found) Findings {
-	was := e.Recorded
+	// The high watermark of a running log may lie above what it has synced.
+	was := max(e.RecoveryPoint, e.SyncedEnd)
 	if e.Clean {
-		was.End = max(e.RecoveryPoint, e.HighWatermark)
+		was = max(was, e.HighWatermark)
 	}
-	now := f.extent()
-	if now.Covers(was) {
+	if f.End >= was {
 		return nil
 	}
-	detail := fmt.Sprintf("the log ends at offset %d instead of %d", now.End, was.End)
-	if now.End >= was.End {
-		detail = fmt.Sprintf("the log has %d segments instead of %d", now.Segments, was.Segments)
-	}
-	return Findings{{Kind: ShortTail, Offset: f.End, End: max(f.End, was.End), Detail: detail}}
+	detail := fmt.Sprintf("the log ends at offset %d instead of %d", f.End, was)
+	return Findings{{Kind: ShortTail, Offset: f.End, End: was, Detail: detail}}
 }
 
 func diverged(e *Expected, f *Found) Findings {
@@ -96,8 +93,6 @@ func missingPrefix(e *Expected, f *Found) Findings {
 	bases := between(lost(e, f), 0, f.first())
 	switch {
 	case len(bases) > 0:
-	case fewerSegments(e, f) && f.epochsBeginBelow(f.first()):
-		bases = []int64{e.LogStart}
 	case !e.Clean && f.End == f.first(): // the crash may have come while the log was restarted at a higher offset
 	case e.Inventory == nil && f.epochsBeginBelow(f.first()-1): // an inventory would have named them
 		found := missing(MissingPrefix, []int64{e.LogStart}, f.first())
@@ -139,15 +134,13 @@ func gaps(e *Expected, f *Found) Findings {
 	}
 	var all Findings
 	named := lost(e, f)
-	// The extent does not say which segments are gone, so it counts only if nothing else does.
-	anyGap := e.Contiguous || len(named) == 0 && fewerSegments(e, f)
 	for i, s := range f.Segments[:len(f.Segments)-1] {
 		next := f.Segments[i+1].Base
 		if next <= max(s.End, e.LogStart) {
 			continue
 		}
 		bases := between(named, s.End, next)
-		if len(bases) == 0 && (anyGap && next > e.Cleaned && (e.Contiguous || !s.Empty) || endsAtShutdown(e, f, i)) {
+		if len(bases) == 0 && (e.Contiguous && next > e.Cleaned || endsAtShutdown(e, f, i)) {
 			bases = []int64{s.End}
 		}
 		all = append(all, missing(Gap, bases, next)...)

@@ -25,7 +25,7 @@ func (f Found) epochsFrom(offset int64) Found {
 func TestCompare(t *testing.T) {
 	all, listing := []int64{0, 10, 20, 30}, Listing{Segments: []int64{0, 10, 20}}
 	whole, headless, holed := logOf(all...), logOf(10, 20, 30), logOf(0, 20, 30)
-	clean, killed := Expected{Clean: true, RecoveryPoint: 40}, Expected{RecoveryPoint: 30, Recorded: Extent{40, 4}}
+	clean, killed := Expected{Clean: true, RecoveryPoint: 40}, Expected{RecoveryPoint: 30, SyncedEnd: 40}
 	for name, c := range map[string]struct {
 		expected Expected
 		found    Found
@@ -35,7 +35,9 @@ func TestCompare(t *testing.T) {
 		"as closed":          {Expected{Clean: true, RecoveryPoint: 40, HighWatermark: 40, Inventory: all}, whole, nil},
 		"as killed":          {killed, whole, nil},
 		"short after a stop": {Expected{Clean: true, RecoveryPoint: 41}, whole, []string{"short tail 40"}},
-		"short after a kill": {Expected{Recorded: Extent{41, 4}}, whole, []string{"short tail 40"}},
+		"short after a kill": {Expected{SyncedEnd: 41}, whole, []string{"short tail 40"}},
+		"below the point":    {Expected{RecoveryPoint: 41}, whole, []string{"short tail 40"}},
+		"not synced yet":     {Expected{HighWatermark: 41}, whole, nil},
 
 		"same epochs":                {Expected{HighWatermark: 40, Committed: []Epoch{{Epoch: 1, StartOffset: 0}, {Epoch: 3, StartOffset: 20}}}, whole, nil},
 		"other last epoch":           {Expected{HighWatermark: 40, Committed: []Epoch{{Epoch: 1, StartOffset: 0}, {Epoch: 2, StartOffset: 15}}}, whole, []string{"diverged 15"}},
@@ -46,7 +48,6 @@ func TestCompare(t *testing.T) {
 		"head by the epochs":         {clean, headless, []string{"missing head 0"}},
 		"head by an index":           {Expected{RecoveryPoint: 40, Indexed: []int64{0}}, headless.epochsFrom(9), []string{"missing head 0"}},
 		"head by the listing":        {Expected{RecoveryPoint: 30, Listing: listing}, headless, []string{"missing head 0"}},
-		"head by the extent":         {killed, headless, []string{"short tail 40", "missing head 0"}},
 		"head below the log start":   {Expected{Clean: true, RecoveryPoint: 40, LogStart: 10, Inventory: all}, headless, nil},
 		"head of one record":         {Expected{LogStart: 9, RecoveryPoint: 30, Listing: Listing{Segments: []int64{9, 10, 20}}}, headless.epochsFrom(9), []string{"missing head 9"}},
 		"head deleted by Kafka":      {Expected{RecoveryPoint: 30, Listing: listing}, headless.epochsFrom(10), nil},
@@ -63,7 +64,6 @@ func TestCompare(t *testing.T) {
 
 		"gap by the inventory":      {Expected{Clean: true, RecoveryPoint: 40, Cleaned: 30, Inventory: all}, holed, []string{"gap 10"}},
 		"gap by the listing":        {Expected{RecoveryPoint: 30, Listing: listing}, holed, []string{"gap 10"}},
-		"gap by the extent":         {killed, holed, []string{"short tail 40", "gap 10"}},
 		"gap in an unlisted log":    {Expected{Contiguous: true}, holed, []string{"gap 10"}},
 		"gap below the log start":   {Expected{RecoveryPoint: 30, LogStart: 20, Listing: listing}, holed, nil},
 		"gap compacted by Kafka":    {Expected{RecoveryPoint: 30, Cleaned: 20, Listing: listing}, holed, nil},

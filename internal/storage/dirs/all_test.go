@@ -3,6 +3,9 @@ package dirs
 import (
 	"errors"
 	"time"
+
+	"weir/internal/base/topicset"
+	"weir/internal/protocol/uuid"
 )
 
 // A broker maintains each directory from goroutines of its own. These helpers maintain all of them in turn.
@@ -30,9 +33,19 @@ func (s *Set) SyncNames() {
 	}
 }
 
+// isTrusted reports whether a broker whose last epoch was 7 keeps its place, by its clean stop or by its marks.
+func (s *Set) isTrusted() bool {
+	return s.Verdict().PreviousEpoch == 7 || s.WasFlushed(7, []uuid.UUID{idOfA, idOfB})
+}
+
+// WasFlushed reports whether some directories have a mark of a broker epoch, for any topic.
+func (s *Set) WasFlushed(epoch int64, ids []uuid.UUID) bool {
+	return !s.FlushedTopics(Registration{Epoch: epoch, Dirs: ids}).IsEmpty()
+}
+
 func (s *Set) MarkFlushed(epoch int64) {
 	for _, d := range s.Dirs() {
-		d.MarkFlushed(epoch)
+		d.MarkFlushed(epoch, topicset.AllExcept())
 	}
 }
 

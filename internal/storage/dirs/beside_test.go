@@ -25,9 +25,6 @@ func TestLoadBesideUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.die()
-	if err := n.disk.Remove("/a/" + hintFile); err != nil {
-		t.Fatal(err)
-	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	o, loaded := n.options(), make(chan int32)

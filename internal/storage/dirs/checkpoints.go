@@ -34,7 +34,8 @@ func offsetFor(name string, l *storage.Log) (offset int64, listed bool) {
 		start := l.StoredLogStart()
 		return start, start > 0
 	}
-	return l.HighWatermark(), true
+	// A follower that is catching up learns of commits before its own sync. After a crash, that would look like a loss.
+	return min(l.HighWatermark(), l.CommitLimit()), true
 }
 
 // writeCheckpoint takes the directory offline if its disk has failed, so the caller only has to log the error.
@@ -206,13 +207,11 @@ func (d *Dir) close(logs []*storage.Log, brokerEpoch int64, broken bool) error {
 		}
 	}
 	if err == nil {
+		d.reviseFlushMark(func(m *flushMark) { m.closed = true })
 		err = d.removeJournal()
 	}
 	if err == nil {
 		err = d.writeInventory(logs, brokerEpoch, broken)
-	}
-	if err == nil {
-		err = d.removeHint()
 	}
 	switch {
 	case err != nil:

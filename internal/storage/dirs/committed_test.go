@@ -16,7 +16,7 @@ import (
 func nodeWithEpochs(t *testing.T, epochs ...int32) (*node, *storage.Log) {
 	t.Helper()
 	n := newNode(t)
-	n.start().RecordExtents(7)
+	n.start()
 	log, _ := n.create(tp("t", 0), uuid.UUID{0: 1, 15: 9})
 	appendInEpochs(t, n, log, epochs...)
 	return n, log
@@ -52,6 +52,9 @@ func TestRestoredFolderKeepsHighWatermarkOnlyForCommittedRecords(t *testing.T) {
 			backup, _ := nodeWithEpochs(t, c.restored...)
 			noError(t, backup.set.Close(6))
 			n, log := nodeWithEpochs(t, 1, 1, 3, 3)
+			noError(t, log.Flush(-1), n.set.Close(7)) // otherwise the journal would restore the records
+			log, _ = n.start().Log(tp("t", 0))
+			n.set.MarkFlushed(7)
 			log.SetHighWatermark(4)
 			if c.clean {
 				noError(t, n.set.Close(7))
@@ -68,7 +71,7 @@ func TestRestoredFolderKeepsHighWatermarkOnlyForCommittedRecords(t *testing.T) {
 				if log, _ = s.Log(tp("t", 0)); log.HighWatermark() != c.want {
 					t.Errorf("start %d: high watermark %d, want %d", start, log.HighWatermark(), c.want)
 				}
-				if trusted := s.Verdict().PreviousEpoch == 7; start == 0 && trusted != (c.want == 4) {
+				if trusted := s.isTrusted(); start == 0 && trusted != (c.want == 4) {
 					t.Errorf("trusted to hold all committed records: %t", trusted)
 				}
 				noError(t, s.Crash())

@@ -41,12 +41,12 @@ type Dir struct {
 
 	journal atomic.Pointer[journal.Journal] // nil until Find has replayed it
 
-	extents       extentFiles
 	retries       retries
 	reserveFailed atomic.Bool   // a failure of the reserve was logged, and lasts
 	free, total   atomic.Uint64 // see RecordSpace
 
-	consumed consumedMark
+	markMu   sync.Mutex  // held while the flush mark is read or changed
+	stopping atomic.Bool // see NoteStopping
 
 	// writeMu is held while a checkpoint or the inventory is written. It guards the fields that describe those files.
 	writeMu    sync.Mutex

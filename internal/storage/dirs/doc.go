@@ -9,9 +9,8 @@
 //	  log-start-offset-checkpoint        written by WriteLogStarts, and before a changed log start takes effect
 //	  replication-offset-checkpoint      written by WriteHighWatermarks
 //	  cleaner-offset-checkpoint          written by SetCleaned
-//	  .weir-session                      a hint of our own for a faster recovery, see hintFile
 //	  .weir-holders                      in the metadata directory: which broker incarnations have held it, see holdersFile
-//	  .weir-flushed                      the broker epoch that flushes every record, see flushMarkFile
+//	  .weir-flushed                      the topics whose acknowledged records are on disk, see flushMark
 //	  .weir-journal-0, -1                copies of the records that their logs have not synced, see storage/journal
 //	  TOPIC-N/                           a partition's log: opened by Load, made by Create
 //	  TOPIC-N.UUID-future/               a copy on its way from another directory: opened by Load
@@ -20,7 +19,7 @@
 //	  anything else                      left alone
 //
 // The life of a Set: Open takes the locks and checks identities, Find lists the logs and Load opens them, the owner calls the
-// checkpoint writers and Tick of each Dir, Close stops cleanly. After a power cut, when Load may take minutes, all of
+// checkpoint writers and Tick of each Dir, Close stops cleanly. After a crash, when Load may take minutes, all of
 // that may be called while it runs. A Set starts goroutines only inside Find, Load and Close, and they are gone when those
 // return.
 //

@@ -47,7 +47,7 @@ func TestRecoveryWithoutCheckpointDeletesNoSegment(t *testing.T) {
 			noError(t, err)
 			noError(t, f.Truncate(one+torn), f.Close(), n.disk.RemoveAll("/a/"+checkpoint.RecoveryPointFile))
 			for range 2 { // the second start reads the checkpoint of the first
-				noError(t, n.set.Crash(), n.disk.RemoveAll("/a/"+hintFile))
+				noError(t, n.set.Crash())
 				noError(t, n.start().WriteRecoveryPoints())
 				_, err := n.disk.Stat("/a/t-0/00000000000000000004.log")
 				noError(t, err)

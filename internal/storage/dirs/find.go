@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"weir/internal/base/meaning"
@@ -24,13 +25,8 @@ type loading struct {
 	// hadMarker means that there was a clean-shutdown marker. cleanEpoch is its broker epoch if it counts, or -1.
 	hadMarker  bool
 	cleanEpoch int64
-	// ranUnderWeir means that there are hints that only a running Weir writes, and that its clean stop replaces.
+	// ranUnderWeir means that the inventory is that of a running Weir, which its clean stop replaces.
 	ranUnderWeir bool
-	// session is vfs.FS.Session of the directory now, "" when it is not known; resumed says that the process before died in
-	// the same one. See hintFile.
-	session      string
-	resumed      bool
-	sameSession  bool        // like resumed, but also if files were restored
 	pointsLost   bool        // the recovery point checkpoint is missing or unreadable
 	pointsBehind atomic.Bool // see savePoints
 	unflushed    atomic.Bool // a log did not open, or opened with records above its recovery point
@@ -38,15 +34,14 @@ type loading struct {
 	recovery, starts, highs checkpoint.Offsets
 	cleaned                 checkpoint.Offsets
 	startsCopy              checkpoint.Offsets // from the inventory
-	recorded                recordedExtents
 	synced                  journal.Synced
 	inventory               map[string]*storage.Inventory
 	listings                map[string]storage.Listing
 	committed               map[string]committedEpochs
-	commitMarks             map[string]storage.CommitMark
 	found                   []found
-	queue                   []found // those that nobody opens yet; guarded by Set.mu
-	complete                bool    // all are open, or failed by themselves; guarded by Set.mu
+	missing                 []checkpoint.TopicPartition // see keepMissing
+	queue                   []found                     // those that nobody opens yet; guarded by Set.mu
+	complete                bool                        // all are open, or failed by themselves; guarded by Set.mu
 	progress
 }
 
@@ -97,19 +92,8 @@ func (l *loading) find() error {
 	if err := l.useInventory(); err != nil {
 		return err
 	}
-	hinted, err := vfs.HintExists(s.o.FS, filepath.Join(d.Path, hintFile))
-	if err != nil {
-		return err
-	}
-	l.ranUnderWeir = l.ranUnderWeir || hinted
 	if err := l.consumeMarker(); err != nil {
 		return err
-	}
-	l.readSession()
-	l.sameSession = !l.clean && l.intact()
-	if l.sameSession {
-		l.recorded = readExtents(s.o.FS, d.Path)
-		l.resumed = !errors.Is(l.recorded.err, errRestored) // files of two times may leave gaps, which only recovery looks for
 	}
 	l.recovery, l.pointsLost = l.readOffsets(checkpoint.RecoveryPointFile, "every log is recovered from its start")
 	l.starts, _ = l.readOffsets(checkpoint.LogStartFile, "logs start at their first segment")
@@ -127,13 +111,9 @@ func (l *loading) find() error {
 	if err := l.scan(); err != nil {
 		return err
 	}
-	if l.lacksFolder() {
-		if err := d.consumeFlushMark(); err != nil {
-			return err
-		}
-	}
 	l.queue = slices.Clone(l.found)
 	l.cleaned, _ = l.readOffsets(checkpoint.CleanerOffsetFile, "compaction starts again")
+	l.keepMissing()
 	d.mu.Lock()
 	d.cleaned, d.learned = maps.Clone(l.cleaned), learned
 	d.mu.Unlock()
@@ -143,11 +123,9 @@ func (l *loading) find() error {
 		how = "no logs here yet"
 	case l.clean:
 		how = "clean shutdown, no recovery needed"
-	case l.resumed:
-		how = "no clean shutdown, but the machine has run on: only the ends of logs are checked"
 	}
 	s.log.Info("loading logs", "dir", d.Path, "logs", len(l.found), "state", how)
-	if !l.clean && !l.resumed {
+	if !l.clean {
 		l.measure()
 	}
 	return nil
@@ -166,9 +144,9 @@ func (l *loading) consumeMarker() error {
 	l.hadMarker = true
 	// Either a backup was copied over the directory, or Apache Kafka has used it since Weir was killed.
 	if l.clean = !l.ranUnderWeir; !l.clean {
-		l.set.log.Warn("the clean-shutdown marker stands beside the files of a running node; recovering as after a power cut", "dir", l.dir.Path)
+		l.set.log.Warn("the clean-shutdown marker stands beside the files of a running node; its logs are recovered, and may lack records", "dir", l.dir.Path)
 		l.inventory = nil
-		if err := l.dir.removeHint(); err != nil {
+		if err := l.dir.removeFlushMark(); err != nil {
 			return err
 		}
 	} else {
@@ -194,7 +172,7 @@ func (l *loading) readMarkerEpoch(path string) int64 {
 
 // isBlank reports whether the directory has no logs and no trace of the last run. It is either new or was wiped.
 func (l *loading) isBlank() bool {
-	return len(l.found) == 0 && len(l.recovery) == 0 && !l.hadMarker && l.recorded.rows == nil
+	return len(l.found) == 0 && len(l.recovery) == 0 && !l.hadMarker
 }
 
 // readOffsets reads a checkpoint. A damaged or missing one is empty, and lost.
@@ -219,6 +197,12 @@ func (l *loading) scan() error {
 	l.dir.linked = map[string]bool{}
 	for _, e := range list {
 		link := e.Type()&fs.ModeSymlink != 0
+		// Releases up to 0.9 leave these at a crash. After a downgrade they would describe logs that have changed since.
+		if e.Name() == ".weir-session" || strings.HasPrefix(e.Name(), ".weir-extents") {
+			if err := vfs.RemoveHint(s.o.FS, filepath.Join(l.dir.Path, e.Name())); err != nil {
+				return err
+			}
+		}
 		if !e.IsDir() && !link || e.Name() == metadataLogDir || e.Name() == "remote-log-index-cache" {
 			continue
 		}

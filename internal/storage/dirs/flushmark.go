@@ -6,47 +6,201 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
 
 	"weir/internal/base/topicset"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
-	"weir/internal/storage/checkpoint"
 )
 
-// flushMarkFile holds a broker epoch and a set of topics. While it exists, every record of them that the broker has
-// acknowledged in that epoch or before is on disk. The settings at the next start cannot show that, because they may
-// have changed since.
 const flushMarkFile = ".weir-flushed"
 
-// flushMarkHead precedes the topics. It must never be a bare number, which release 0.8 would trust.
-func flushMarkHead(brokerEpoch int64) string { return fmt.Sprintf("epoch=%d topics=", brokerEpoch) }
+// maxMarkedStarts bounds the mark of a node that is restarted many times without joining the cluster.
+const maxMarkedStarts = 32
 
-// consumedMark is the text of a mark that counts only for this run; see consumeFlushMark.
-type consumedMark struct {
-	mu   sync.Mutex // held while the file is removed
-	text string
+// flushMark is what lets a crash count as an ordinary stop. It says that the directory has on disk every record of some
+// topics that the broker has acknowledged. The settings at the next start cannot show that, because they may have
+// changed since.
+//
+// Invariants:
+//
+//   - A topic leaves the mark before its logs stop syncing, and enters only after they have synced their records.
+//   - The mark is removed before anything erases the evidence of a loss, such as a checkpoint above a log's end.
+//   - It counts only if it names the broker's last registration. So it says nothing after a run of another program,
+//     or in a copy of the directory from an earlier run.
+//
+// For example, a broker joins in epoch 7, and loses power. Its next process adds its incarnation to starts, registers
+// in epoch 9, and loses power again before it has stored that epoch. The third process finds the incarnation of
+// registration 9 in the mark, and so knows that nobody else has used the logs.
+type flushMark struct {
+	epoch    int64       // the broker epoch in which it was stored
+	stopping bool        // the process of that epoch has asked for a controlled shutdown
+	closed   bool        // every log was synced since, and the journal removed
+	starts   []uuid.UUID // the later incarnations, the newest first
+	topics   topicset.Set
 }
 
-// MarkFlushed stores the mark, for all topics that are within the limits. Their logs must flush every record, and must
-// have synced their earlier ones. If it reports false, an earlier mark may remain.
-func (d *Dir) MarkFlushed(brokerEpoch int64, limits ...topicset.Set) bool {
-	topics := topicset.AllExcept()
-	for _, limit := range limits {
-		topics = topics.Intersect(limit)
+// encode returns one line, such as "epoch=7 stopping start=ID start=ID topics=except:a,b".
+func (m flushMark) encode() []byte {
+	line := fmt.Appendf(nil, "epoch=%d", m.epoch)
+	if m.stopping {
+		line = append(line, " stopping"...)
 	}
-	text := []byte(flushMarkHead(brokerEpoch) + topics.String() + "\n")
-	if err := d.writeFlushMark(text); err != nil {
-		d.log.Warn("cannot note that every record is flushed; after a power cut, partitions may wait for all replicas",
-			"dir", d.Path, "err", err)
-		return false
+	if m.closed {
+		line = append(line, " closed"...)
 	}
-	if err := d.o.FS.SyncDir(d.Path); err != nil {
+	for _, id := range m.starts {
+		line = fmt.Appendf(line, " start=%s", id)
+	}
+	return fmt.Appendf(line, " topics=%s\n", m.topics)
+}
+
+// decodeFlushMark returns a mark without topics for any other text. One that is cut short may lack exceptions.
+func decodeFlushMark(text string) flushMark {
+	line, isWhole := strings.CutSuffix(text, "\n")
+	if !isWhole || !strings.HasPrefix(line, "epoch=") {
+		return flushMark{}
+	}
+	var m flushMark
+	for field := range strings.SplitSeq(line, " ") {
+		var err error
+		switch key, value, _ := strings.Cut(field, "="); key {
+		case "epoch":
+			m.epoch, err = strconv.ParseInt(value, 10, 64)
+		case "stopping":
+			m.stopping = true
+		case "closed":
+			m.closed = true
+		case "start":
+			var id uuid.UUID
+			id, err = uuid.Parse(value)
+			m.starts = append(m.starts, id)
+		case "topics":
+			m.topics = topicset.Parse(value)
+		default:
+			return flushMark{}
+		}
+		if err != nil {
+			return flushMark{}
+		}
+	}
+	return m
+}
+
+// Registration is the broker's last one, as the metadata has it.
+type Registration struct {
+	Epoch                int64
+	Incarnation          uuid.UUID
+	InControlledShutdown bool
+	Dirs                 []uuid.UUID
+}
+
+// matches reports whether the mark comes from the last registered process, or from one that it has taken over from.
+func (m flushMark) matches(last Registration) bool {
+	if m.epoch != last.Epoch {
+		return slices.Contains(m.starts, last.Incarnation)
+	}
+	// Files that know nothing of the shutdown are a snapshot from before it.
+	return m.stopping || !last.InControlledShutdown
+}
+
+// FlushedTopics returns the topics of which the broker's directories have every record that it has acknowledged. Call
+// it after Find. Loading the logs can take topics away, so the result is final only with AllLoaded.
+func (s *Set) FlushedTopics(last Registration) topicset.Set {
+	s.mu.Lock()
+	loads := s.loads
+	var unchecked []string
+	for _, f := range s.failures {
+		unchecked = append(unchecked, f.Partition.Topic)
+	}
+	s.mu.Unlock()
+	isAbsent := func(id uuid.UUID) bool {
+		return !slices.ContainsFunc(loads, func(l *loading) bool { return l.dir.ID == id })
+	}
+	if len(last.Dirs) == 0 || slices.ContainsFunc(last.Dirs, isAbsent) {
+		return topicset.Set{}
+	}
+	topics := topicset.AllExcept(unchecked...)
+	for _, l := range loads {
+		if l.isBlank() && !slices.Contains(last.Dirs, l.dir.ID) {
+			continue // a disk has been added
+		}
+		mark := l.dir.readFlushMark()
+		if !l.dir.Online() || !mark.matches(last) {
+			return topicset.Set{}
+		}
+		topics = topics.Intersect(mark.topics)
+	}
+	return topics
+}
+
+// NoteStart adds this process to the marks. Call it after Find, and before the broker registers.
+func (s *Set) NoteStart(incarnation uuid.UUID) {
+	g := s.dirGroup()
+	for _, d := range s.Dirs() {
+		g.Go(func() error {
+			d.reviseFlushMark(func(m *flushMark) {
+				m.starts = slices.Insert(m.starts[:min(len(m.starts), maxMarkedStarts-1)], 0, incarnation)
+			})
+			return nil
+		})
+	}
+	_ = g.Wait() // the directories have judged their errors
+}
+
+// NoteStopping tells the mark that the broker is about to ask for a controlled shutdown.
+func (d *Dir) NoteStopping() {
+	d.stopping.Store(true)
+	d.reviseFlushMark(func(m *flushMark) { m.stopping = true })
+}
+
+// reviseFlushMark changes the mark, if there is one. After a failure the old one remains, which is still true.
+func (d *Dir) reviseFlushMark(revise func(*flushMark)) {
+	d.markMu.Lock()
+	mark := d.readFlushMarkHeld()
+	if mark.topics.IsEmpty() {
+		d.markMu.Unlock()
+		return
+	}
+	revise(&mark)
+	_, err := d.writeFlushMarkHeld(mark)
+	d.markMu.Unlock()
+	if err != nil {
 		d.set.Fail(d, err)
+	}
+}
+
+// MarkFlushed stores the mark of this run. The logs of the topics must sync every record, and must have synced those
+// that they have acknowledged. If it reports false, an earlier mark may remain.
+func (d *Dir) MarkFlushed(brokerEpoch int64, topics topicset.Set) bool {
+	// A start does not believe a mark that stands without a journal.
+	if err := d.journal.Load().Create(); err != nil {
+		d.warnOfUnmarked(err)
 		return false
 	}
-	return true
+	d.markMu.Lock()
+	stored, err := d.writeFlushMarkHeld(flushMark{epoch: brokerEpoch, stopping: d.stopping.Load(), topics: topics})
+	d.markMu.Unlock()
+	if err != nil {
+		d.set.Fail(d, err)
+	}
+	return stored
+}
+
+// writeFlushMarkHeld returns an error only if the directory cannot be synced, which concerns its other files too.
+func (d *Dir) writeFlushMarkHeld(mark flushMark) (stored bool, err error) {
+	if err := vfs.WriteHint(d.o.FS, filepath.Join(d.Path, flushMarkFile), mark.encode()); err != nil {
+		d.warnOfUnmarked(err)
+		return false, nil
+	}
+	err = d.o.FS.SyncDir(d.Path)
+	return err == nil, err
+}
+
+func (d *Dir) warnOfUnmarked(err error) {
+	d.log.Warn("cannot note that every record is on disk; after a crash, partitions may wait for all replicas",
+		"dir", d.Path, "err", err)
 }
 
 // UnmarkFlushed removes the mark.
@@ -57,46 +211,8 @@ func (d *Dir) UnmarkFlushed() {
 }
 
 func (d *Dir) removeFlushMark() error {
-	d.consumed.mu.Lock()
-	defer d.consumed.mu.Unlock()
-	d.consumed.text = ""
-	return d.removeFlushMarkFile()
-}
-
-// removeFlushMarkOf follows a loss in a topic. It spares only a mark that is readable, and leaves that topic out.
-func (d *Dir) removeFlushMarkOf(topic string) error {
-	d.consumed.mu.Lock()
-	marked := parseFlushedTopics(d.readFlushMarkLocked())
-	d.consumed.mu.Unlock()
-	if !marked.IsEmpty() && !marked.Has(topic) {
-		return nil
-	}
-	return d.removeFlushMark()
-}
-
-// consumeFlushMark moves the mark into memory, because a log's folder is missing. This run can still tell whether
-// that log matters. The next one could not, because this one overwrites the checkpoints that show the loss.
-func (d *Dir) consumeFlushMark() error {
-	d.consumed.mu.Lock()
-	defer d.consumed.mu.Unlock()
-	d.consumed.text = d.readFlushMarkLocked()
-	return d.removeFlushMarkFile()
-}
-
-// readFlushMarkLocked returns "" if there is no mark.
-func (d *Dir) readFlushMarkLocked() string {
-	text, err := vfs.ReadHint(d.o.FS, filepath.Join(d.Path, flushMarkFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return d.consumed.text
-	}
-	if err != nil {
-		d.log.Warn("cannot tell whether the last run flushed every record", "dir", d.Path, "err", err)
-		return ""
-	}
-	return string(text)
-}
-
-func (d *Dir) removeFlushMarkFile() error {
+	d.markMu.Lock()
+	defer d.markMu.Unlock()
 	path := filepath.Join(d.Path, flushMarkFile)
 	if _, err := d.o.FS.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -107,66 +223,34 @@ func (d *Dir) removeFlushMarkFile() error {
 	return d.o.FS.SyncDir(d.Path)
 }
 
-// WasFlushed reports whether FlushedTopics has any.
-func (s *Set) WasFlushed(brokerEpoch int64, ids []uuid.UUID) bool {
-	return !s.FlushedTopics(brokerEpoch, ids).IsEmpty()
+// removeOpenFlushMark follows the loss of the journal, which does not matter if the mark is closed.
+func (d *Dir) removeOpenFlushMark() error {
+	if d.readFlushMark().closed {
+		return nil
+	}
+	return d.removeFlushMark()
 }
 
-// FlushedTopics returns the topics that some directories all have in the mark of a broker epoch, after a power cut.
-// After a clean stop or a kill there are none, because Verdict then has better evidence. Call it after Find.
-func (s *Set) FlushedTopics(brokerEpoch int64, ids []uuid.UUID) topicset.Set {
-	s.mu.Lock()
-	loads := s.loads
-	s.mu.Unlock()
-	if len(ids) == 0 {
-		return topicset.Set{}
+// removeFlushMarkOf follows a loss in a topic. It spares only a mark that is readable, and leaves that topic out.
+func (d *Dir) removeFlushMarkOf(topic string) error {
+	marked := d.readFlushMark().topics
+	if !marked.IsEmpty() && !marked.Has(topic) {
+		return nil
 	}
-	topics := topicset.AllExcept()
-	for _, id := range ids {
-		i := slices.IndexFunc(loads, func(l *loading) bool { return l.dir.ID == id })
-		if i < 0 {
-			return topicset.Set{}
-		}
-		topics = topics.Intersect(loads[i].readFlushedTopics(brokerEpoch))
-	}
-	return topics
+	return d.removeFlushMark()
 }
 
-func (l *loading) readFlushedTopics(brokerEpoch int64) topicset.Set {
-	if l.hadMarker || l.sameSession {
-		return topicset.Set{}
-	}
-	l.dir.consumed.mu.Lock()
-	defer l.dir.consumed.mu.Unlock()
-	text := l.dir.readFlushMarkLocked()
-	if !strings.HasPrefix(text, flushMarkHead(brokerEpoch)) {
-		return topicset.Set{}
-	}
-	return parseFlushedTopics(text)
+// readFlushMark returns a mark without topics if there is none.
+func (d *Dir) readFlushMark() flushMark {
+	d.markMu.Lock()
+	defer d.markMu.Unlock()
+	return d.readFlushMarkHeld()
 }
 
-// parseFlushedTopics returns none for a mark that is cut short, because it may lack exceptions.
-func parseFlushedTopics(mark string) topicset.Set {
-	_, rest, _ := strings.Cut(mark, " topics=")
-	topics, isWhole := strings.CutSuffix(rest, "\n")
-	if !isWhole {
-		return topicset.Set{}
+func (d *Dir) readFlushMarkHeld() flushMark {
+	text, err := vfs.ReadHint(d.o.FS, filepath.Join(d.Path, flushMarkFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		d.log.Warn("cannot tell whether the last run synced every record", "dir", d.Path, "err", err)
 	}
-	return topicset.Parse(topics)
-}
-
-// lacksFolder reports whether the last run had records of a partition that has no folder here now.
-func (l *loading) lacksFolder() bool {
-	present := map[checkpoint.TopicPartition]bool{}
-	for _, f := range l.found {
-		present[f.p] = true
-	}
-	for _, offsets := range []checkpoint.Offsets{l.recovery, l.highs} {
-		for p, offset := range offsets {
-			if offset > 0 && !present[p] {
-				return true
-			}
-		}
-	}
-	return false
+	return decodeFlushMark(string(text))
 }

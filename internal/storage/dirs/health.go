@@ -133,10 +133,6 @@ func (s *Set) takeOffline(d *Dir, err error) {
 	s.mu.Unlock()
 	d.stopJournal()
 	s.log.Error("log directory is offline", "dir", d.Path, "logs", len(logs), "err", err)
-	if err := d.removeHint(); err != nil {
-		s.log.Error("the hint of a faster recovery stays: remove it before the next start",
-			"file", filepath.Join(d.Path, hintFile), "err", err)
-	}
 	if s.o.Offline != nil {
 		s.o.Offline(d, logs, err)
 	}

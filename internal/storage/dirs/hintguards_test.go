@@ -18,32 +18,6 @@ func (n *node) hasHint(fsys vfs.FS, name string) bool {
 	return exists
 }
 
-func TestHintThatCannotBeReplacedIsWithdrawn(t *testing.T) {
-	for _, file := range []string{hintFile, extentsFile} {
-		for _, op := range []errfs.Op{errfs.Create, errfs.Write} {
-			n := filled(t)
-			n.writeHints(1)
-			n.die()
-			n.fs.Set(errfs.Rule{Op: op, Path: file, Err: syscall.EIO})
-			n.start().RecordExtents(2)
-			if n.hasHint(n.disk, file) {
-				t.Errorf("%s is kept after a failed %s", file, op)
-			}
-		}
-	}
-}
-
-func TestHintReplacesALongerOne(t *testing.T) {
-	n := filled(t)
-	want := n.read("/a/" + hintFile)
-	n.die()
-	n.write("/a/"+hintFile, want+" of another session")
-	n.start()
-	if got := n.read("/a/" + hintFile); got != want {
-		t.Errorf("the hint is %q, want %q", got, want)
-	}
-}
-
 func TestInventoryAndItsWithdrawalSurviveAPowerCut(t *testing.T) {
 	n := filled(t)
 	_, d := n.set.Log(tp("t", 0))

@@ -49,6 +49,8 @@ func (s *Set) TakeOver(incarnation uuid.UUID) []uuid.UUID {
 	return before
 }
 
+func splitSession(session string) (names []string) { return strings.Split(session, "\n") }
+
 // readHolders reads who has held the directory in this session; a missing file is none, and no error.
 func (s *Set) readHolders(path, session string) ([]uuid.UUID, error) {
 	text, err := vfs.ReadFile(s.o.FS, path)

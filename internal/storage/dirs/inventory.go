@@ -33,8 +33,6 @@ type inventory struct {
 	Committed map[string]committedEpochs
 	// Always, by partition name: the cleaner's checkpoints that Weir has set. Outdated entries can only lower those of the file.
 	Learned map[string]int64 `json:",omitempty"`
-	// Always, by partition name. Each names the record to which it applies.
-	CommitMarks map[string]storage.CommitMark `json:",omitempty"`
 }
 
 func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)) }
@@ -47,7 +45,6 @@ func (d *Dir) writeInventory(logs []*storage.Log, brokerEpoch int64, unmarked bo
 		Logs:        map[string]*storage.Inventory{},
 		Committed:   d.saved.Committed,
 		Learned:     d.listLearned(),
-		CommitMarks: d.listCommitMarks(),
 	}
 	if len(d.onDisk[checkpoint.LogStartFile]) > 0 {
 		inv.LogStarts, inv.LogStartsStamp, inv.Unmarked = d.saved.LogStarts, d.saved.LogStartsStamp, unmarked
@@ -63,7 +60,6 @@ func (d *Dir) writeInventory(logs []*storage.Log, brokerEpoch int64, unmarked bo
 func (d *Dir) updateInventory(inv inventory) error {
 	same := func(a, b storage.Listing) bool { return a.Cleaned == b.Cleaned && slices.Equal(a.Segments, b.Segments) }
 	if inv.LogStarts == d.saved.LogStarts && inv.LogStartsStamp == d.saved.LogStartsStamp && maps.Equal(inv.Learned, d.saved.Learned) &&
-		maps.Equal(inv.CommitMarks, d.saved.CommitMarks) &&
 		maps.EqualFunc(inv.Listings, d.saved.Listings, same) && maps.EqualFunc(inv.Committed, d.saved.Committed, slices.Equal) {
 		return nil
 	}
@@ -72,6 +68,16 @@ func (d *Dir) updateInventory(inv inventory) error {
 		d.saved = inv
 	}
 	return err
+}
+
+// noteRunning leaves the inventory of a running node, by which the next start knows that Weir has had the logs.
+func (l *loading) noteRunning() error {
+	if l.ranUnderWeir {
+		return nil
+	}
+	l.dir.writeMu.Lock()
+	defer l.dir.writeMu.Unlock()
+	return l.dir.saveInventory(l.dir.saved)
 }
 
 // saveInventory replaces the hint. A file that cannot be written costs only the hint.
@@ -117,7 +123,6 @@ func (l *loading) useInventory() error {
 		return nil
 	}
 	l.committed, l.ranUnderWeir = inv.Committed, inv.Logs == nil
-	l.commitMarks = inv.CommitMarks
 	onDisk, expectsMarker := inv, inv.Logs != nil && !inv.Unmarked
 	switch marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile)); {
 	case err == nil && marker.BrokerEpoch >= 0 && marker.BrokerEpoch == inv.BrokerEpoch:
@@ -149,7 +154,6 @@ func (l *loading) useInventory() error {
 		LogStartsStamp: inv.LogStartsStamp,
 		Committed:      l.committed,
 		Learned:        inv.Learned,
-		CommitMarks:    inv.CommitMarks,
 	})
 }
 

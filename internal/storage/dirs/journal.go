@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"weir/internal/base/notice"
-	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/space"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/journal"
@@ -20,8 +19,8 @@ func (l *loading) openJournal() error {
 	j, synced, err := journal.Open(journal.Options{
 		FS: space.Lend(o.FS, d.findReplayClaims), Dir: d.Path, DirID: d.ID,
 		MetadataLog: filepath.Join(l.set.metadata.Path, metadataLogDir),
-		Clock:       o.Clock, Rand: o.Rand, Logger: d.log, Intact: l.sameSession, Pace: o.JournalPace,
-		Incomplete:          d.removeFlushMark,
+		Clock:       o.Clock, Rand: o.Rand, Logger: d.log, Pace: o.JournalPace,
+		Incomplete:          d.removeOpenFlushMark,
 		StoreRecoveryPoints: func() error { return d.refresh(checkpoint.RecoveryPointFile) },
 		OnSlowed:            d.reportSlowed,
 	})
@@ -60,14 +59,6 @@ func (d *Dir) failUnlessStopped(err error) {
 	if !errors.Is(err, journal.ErrStopped) {
 		d.set.Fail(d, err)
 	}
-}
-
-// writeFlushMark creates the journal first, because a start does not believe a mark that stands without one.
-func (d *Dir) writeFlushMark(text []byte) error {
-	if err := d.journal.Load().Create(); err != nil {
-		return err
-	}
-	return vfs.WriteHint(d.o.FS, filepath.Join(d.Path, flushMarkFile), text)
 }
 
 // awaitRetired waits until a replay cannot write a deleted log's records into a new log of the same name.

@@ -230,12 +230,12 @@ func TestFlushMarkNeedsAJournal(t *testing.T) {
 	} {
 		n := newNode(t)
 		d := n.start().Dirs()[0]
-		n.set.Dirs()[1].MarkFlushed(7) // creates the metadata log's folder
+		n.set.Dirs()[1].MarkFlushed(7, topicset.AllExcept()) // creates the metadata log's folder
 		n.fs.Set(c.fault)
-		isMarked := d.MarkFlushed(7, topicset.AllExcept("a"), topicset.AllExcept("b"))
+		isMarked := d.MarkFlushed(7, topicset.AllExcept("a", "b"))
 		n.fs.Set()
 		n.powerOff()
-		topics := n.start().FlushedTopics(7, []uuid.UUID{idOfA})
+		topics := n.start().FlushedTopics(Registration{Epoch: 7, Dirs: []uuid.UUID{idOfA}})
 		if isMarked != c.want || c.want && topics.String() != "except:a,b" || !c.want && !topics.IsEmpty() {
 			t.Errorf("%s: marked: %t; the next start finds %v", name, isMarked, topics)
 		}
@@ -249,7 +249,7 @@ func TestFlushMarkNeedsAJournal(t *testing.T) {
 func TestLossBelowTheSyncedEndRevokesTheFlushMark(t *testing.T) {
 	for _, readError := range []error{nil, syscall.EMFILE} {
 		n, log, d := journaledNode(t)
-		d.MarkFlushed(7)
+		d.MarkFlushed(7, topicset.AllExcept())
 		n.append(log, "two")
 		noError(t, log.SyncApart(2), d.journal.Load().Create())
 		n.powerOff()

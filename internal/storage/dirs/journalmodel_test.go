@@ -102,13 +102,11 @@ func (s *simulation) checkStart(e excuses) {
 		s.note("vouched")
 	case s.setAside: // whole batches after a torn one look like damage
 		s.mustVouch = false
-	case s.mustVouch && s.set.loads[0].followsPowerCut() && s.set.loads[1].followsPowerCut():
+	case s.mustVouch:
 		s.fail("the directories do not vouch for their logs, although nothing is lost")
 	}
 	s.fuse = fuse
 }
-
-func (l *loading) followsPowerCut() bool { return !l.hadMarker && !l.sameSession }
 
 // checkPartition returns the first acknowledged offset that is lost, or -1.
 func (s *simulation) checkPartition(p *modelPartition) (lost int64) {

@@ -195,6 +195,7 @@ func (s *simulation) boot(e *excuses) {
 
 // resume does what a broker does with the logs that it has found.
 func (s *simulation) resume() {
+	s.set.ForgetMissing()
 	for _, p := range s.parts {
 		if !s.succeeded(s.set.Delete(p.name, true)) {
 			return

@@ -57,7 +57,7 @@ func TestSegmentRemovedAfterACrashIsToldFromOneDeleted(t *testing.T) {
 			l, _ := n.set.Log(p)
 			c.change(n, l)
 			for start := range 2 {
-				noError(t, n.set.Crash(), n.disk.RemoveAll("/a/"+hintFile))
+				noError(t, n.set.Crash())
 				l, _ = n.start().Log(p)
 				if err := l.Audit(0).Damage; (err != nil) != c.missing {
 					t.Fatalf("start %d: missing segments: %v\n%s", start, err, &n.log)

@@ -88,7 +88,7 @@ func (o Options) countLoaders(seeks bool) int {
 func (l *loading) openAll(ctx context.Context) error {
 	s, d := l.set, l.dir
 	g, ctx := errgroup.WithContext(ctx)
-	seeks := !l.sameSession && vfs.Rotates(d.Path) // after a mere kill the records are in the page cache
+	seeks := vfs.Rotates(d.Path)
 	for range min(s.o.countLoaders(seeks), len(l.found)) {
 		g.Go(func() error {
 			for ctx.Err() == nil {
@@ -120,11 +120,11 @@ func (l *loading) openAll(ctx context.Context) error {
 	if err := d.tidyCleaned(); err != nil {
 		return err
 	}
-	// A process that was killed may not have come to SyncNames.
-	if err := s.o.FS.SyncDir(d.Path); err != nil {
+	if err := l.noteRunning(); err != nil {
 		return err
 	}
-	return l.leaveHint()
+	// A process that was killed may not have come to SyncNames.
+	return s.o.FS.SyncDir(d.Path)
 }
 
 // take returns the next log to open.
@@ -214,8 +214,7 @@ func (l *loading) open(f found) error {
 func (l *loading) evidence(f found) storage.Evidence {
 	e := storage.Evidence{
 		RecoveryPoint: l.recovery[f.p], LogStart: l.starts[f.p], LogStartCopy: l.startsCopy[f.p], CheckpointLost: l.pointsLost,
-		HadCleanShutdown: l.clean, Intact: l.resumed, RanUnderWeir: l.ranUnderWeir, Inventory: l.inventory[filepath.Base(f.path)],
-		Recorded: func(topic uuid.UUID) storage.Extent { return l.recorded.rows[keyOfLog(f.p, topic)] },
+		HadCleanShutdown: l.clean, RanUnderWeir: l.ranUnderWeir, Inventory: l.inventory[filepath.Base(f.path)],
 	}
 	if f.kind == storage.Current {
 		e.Cleaned, e.HighWatermark, e.Listing = l.cleaned[f.p], l.highs[f.p], l.listings[f.p.String()]
@@ -234,11 +233,14 @@ func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(sto
 	if err != nil || log.RecoveryPoint() < log.LogEnd() {
 		l.unflushed.Store(true)
 	}
+	if errors.As(err, new(*storage.CorruptError)) {
+		return cmp.Or(l.dir.removeFlushMarkOf(f.p.Topic), err)
+	}
 	if err != nil {
 		return err
 	}
-	if log.LogEnd() < max(past.RecoveryPoint, past.HighWatermark, past.SyncedEnd) {
-		if err := l.dir.removeFlushMarkOf(f.p.Topic); err != nil {
+	if f.kind == storage.Current {
+		if err := l.checkComplete(f.p, log); err != nil {
 			return giveUp(log, err)
 		}
 	}
@@ -246,9 +248,6 @@ func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(sto
 		l.pointsBehind.Store(true)
 	}
 	l.restoreHighWatermark(f, log)
-	if mark, stored := l.commitMarks[f.p.String()]; stored {
-		log.SetCommitMark(mark)
-	}
 	if past.Cleaned > log.LogEnd() {
 		if err := l.dir.distrustCleaned(f.p); err != nil && !storage.Transient(err) {
 			return giveUp(log, err)
@@ -282,8 +281,7 @@ func (l *loading) openLog(o storage.Options) (*storage.Log, error) {
 		if _, err := o.FS.ReadDir(o.Dir); err != nil {
 			return nil, fmt.Errorf("cannot follow the symbolic link: %w", err)
 		}
-		o.Evidence.Intact = false // the session hint covers only the log directory's own volume
-		o.Journal = nil           // a replay may sync only that volume
+		o.Journal = nil // a replay may sync only that volume
 	}
 	return storage.Open(o)
 }
@@ -384,7 +382,7 @@ func (l *loading) keepEntries(p checkpoint.TopicPartition) {
 func (d *Dir) logOptions(p checkpoint.TopicPartition, path string) storage.Options {
 	o := d.set.options(p)
 	o.FS, o.Dir, o.Topic, o.Partition, o.Clock, o.Logger = d.o.FS, path, p.Topic, p.Partition, d.o.Clock, d.log
-	o.Extents, o.Gate, o.Journal = d.extents.recorder(p), d.gate, d.journal.Load()
+	o.Gate, o.Journal = d.gate, d.journal.Load()
 	o.Lowered = func(point int64) error { return d.joinLowered(p, point) }
 	o.SaveLogStart = func(start int64) error { return d.saveLogStart(p, start) }
 	o.SettingAside = func() error { return d.removeFlushMarkOf(p.Topic) }

@@ -34,7 +34,7 @@ func (d *Dir) saveLogStart(p checkpoint.TopicPartition, start int64) error {
 	if removeErr := d.removeInventory(); removeErr != nil {
 		return errors.Join(err, removeErr)
 	}
-	d.saved = inventory{Committed: d.saved.Committed, Learned: d.saved.Learned, CommitMarks: d.saved.CommitMarks}
+	d.saved = inventory{Committed: d.saved.Committed, Learned: d.saved.Learned}
 	return write()
 }
 

@@ -25,9 +25,6 @@ func TestRecoveryTellsHowLong(t *testing.T) {
 		n.fs = errfs.Wrap(n.disk, errfs.Rule{Op: errfs.Read, Path: "*.log", Before: func() { n.clock.Advance(2 * time.Second) }})
 	}
 	n.die()
-	if err := n.disk.Remove("/a/" + hintFile); err != nil {
-		t.Fatal(err)
-	}
 	slowly()
 	n.start()
 	lines := regexp.MustCompile(`msg="still [a-z ]+".* done=(\d) of=6 bytes=(\d+) "of bytes"=(\d+) eta=(\S+)`).FindAllStringSubmatch(n.log.String(), -1)

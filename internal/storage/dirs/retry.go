@@ -60,7 +60,7 @@ func (d *Dir) reopenFailures(now time.Time) (opened []Failure) {
 func (l *loading) retry(failure Failure) bool {
 	s, f := l.set, l.found[slices.IndexFunc(l.found, func(f found) bool { return f.path == failure.Path })]
 	past := l.evidence(f)
-	past.HadCleanShutdown, past.Intact = false, false // the first attempt may have left indexes half rebuilt
+	past.HadCleanShutdown = false // the first attempt may have left indexes half rebuilt
 	err := l.openAndEnter(f, past, nil)
 	s.mu.Lock()
 	i := slices.IndexFunc(s.failures, func(other Failure) bool { return other.Path == f.path })
@@ -76,7 +76,7 @@ func (l *loading) retry(failure Failure) bool {
 		}
 		return false
 	}
-	if err := errors.Join(l.correctLogStart(f, false), l.savePoints(), l.leaveHint()); err != nil {
+	if err := errors.Join(l.correctLogStart(f, false), l.savePoints()); err != nil {
 		s.Fail(l.dir, err)
 	}
 	return true

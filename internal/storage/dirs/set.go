@@ -32,7 +32,7 @@ type Options struct {
 	NodeID      int32
 	// RecoveryThreads is num.recovery.threads.per.data.dir; less than 1 is 1.
 	RecoveryThreads int
-	// Cores sizes what the appends of a directory share, and its recovery.
+	// Cores sizes the recovery.
 	Cores int
 	// Adopted is set on a node that was converted from ZooKeeper mode. Its clean shutdown there counts as one in broker epoch 0.
 	Adopted  bool
@@ -153,9 +153,6 @@ func (s *Set) nameDirs() error {
 		d := newDir(s, path)
 		d.data = true
 		s.dirs = append(s.dirs, d)
-	}
-	for _, d := range s.dirs {
-		d.extents.files = newExtents(s.o.Cores, len(s.dirs))
 	}
 	s.metadata = s.dirs[0]
 	if s.o.MetadataDir != "" {
@@ -382,9 +379,6 @@ func (s *Set) unlock() error {
 	var errs []error
 	for _, d := range s.dirs {
 		d.stopJournal()
-		if err := d.extents.close(); err != nil { // a hint on a failed disk must not fail the shutdown
-			s.log.Warn("cannot close the extents of logs", "dir", d.Path, "err", err)
-		}
 		if d.lock != nil {
 			errs = append(errs, d.lock.Close())
 			d.lock = nil

@@ -1,15 +1,12 @@
 package dirs
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
-	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
@@ -201,27 +198,9 @@ func TestCopyOfUncommittedRecordsOverLaterSegmentsIsReported(t *testing.T) {
 	}
 }
 
-// Only a real file has a change time.
-func TestExtentsRestoredInPlaceAreNotTrusted(t *testing.T) {
-	dir, fsys := t.TempDir(), vfs.OS()
-	noError(t, checkpoint.WriteMetaProperties(fsys, filepath.Join(dir, checkpoint.MetaFile), checkpoint.MetaProperties{Version: 1, ClusterID: cluster, NodeID: 1}))
-	var x extents
-	noError(t, x.openLocked(fsys, nil, dir, 7), x.close())
-	if got := readExtents(fsys, dir); got.err != nil || got.brokerEpoch != 7 {
-		t.Fatalf("untouched: %+v", got)
-	}
-	path := filepath.Join(dir, extentsFile)
-	info, err := os.Stat(path)
-	noError(t, err)
-	noError(t, os.Chtimes(path, time.Time{}, info.ModTime().Add(-time.Second)))
-	if got := readExtents(fsys, dir); got.rows != nil {
-		t.Errorf("restored: %+v", got)
-	}
-}
-
 func TestBackupOfARunningNodeCopiedOverACleanStopIsNotTrusted(t *testing.T) {
 	n := newNode(t)
-	n.start().RecordExtents(7)
+	n.start()
 	l, _ := n.create(tp("t", 0), uuid.Zero)
 	n.append(l, "in the backup")
 	n.set.SyncNames()
@@ -241,7 +220,7 @@ func TestLogThatAFullDiskKeptClosedOpensLater(t *testing.T) {
 	n := newNode(t)
 	n.start()
 	n.threeSegments()
-	noError(t, n.set.Crash(), n.disk.Remove("/a/"+hintFile), n.disk.Remove("/a/t-0/00000000000000000004.index"))
+	noError(t, n.set.Crash(), n.disk.Remove("/a/t-0/00000000000000000004.index"))
 	n.fs.Set(errfs.Rule{Op: errfs.Create, Path: "*.index", Err: syscall.ENOSPC})
 	s := n.start()
 	if s.Tick(n.clock.Now()); len(s.Failures()) != 1 {

@@ -124,8 +124,6 @@ func (d *Dir) findReplayClaims(path string) (name, content space.Claim) {
 // rankTopLevel returns the claims of a hint, a checkpoint or the folder of a log.
 func rankTopLevel(file string) (name, content int64) {
 	switch {
-	case strings.HasPrefix(file, extentsFile):
-		return 0, 0
 	case strings.HasPrefix(file, journal.FilePrefix): // the logs can do without more of it
 		return forUpkeep, 0
 	case strings.HasSuffix(strings.TrimSuffix(file, vfs.StagedName("")), "-checkpoint"):

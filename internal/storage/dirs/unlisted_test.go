@@ -27,7 +27,7 @@ func (n *node) shorten(path string, size int64) {
 // recoversTo restarts as after a reboot and checks where t-0 ends.
 func (n *node) recoversTo(end int64) {
 	n.t.Helper()
-	noError(n.t, n.set.Crash(), n.disk.RemoveAll("/a/"+hintFile), n.disk.RemoveAll("/b/"+hintFile))
+	noError(n.t, n.set.Crash())
 	l, _ := n.start().Log(tp("t", 0))
 	if l == nil {
 		n.t.Fatalf("offline: %v", n.set.Failures())

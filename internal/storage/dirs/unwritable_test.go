@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/internal/base/topicset"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/protocol/uuid"
@@ -23,13 +24,12 @@ func immutable(pattern string) (rules []errfs.Rule) {
 func (n *node) writeHints(brokerEpoch int64) {
 	n.t.Helper()
 	n.set.TakeOver(uuid.UUID{15: byte(brokerEpoch)})
-	n.set.RecordExtents(brokerEpoch)
 	l, d := n.set.Log(tp("t", 0))
 	if l == nil {
 		n.t.Fatalf("the log is offline:\n%s", n.log.String())
 	}
 	d.UnmarkFlushed()
-	d.MarkFlushed(brokerEpoch)
+	d.MarkFlushed(brokerEpoch, topicset.AllExcept())
 	n.append(l, "x")
 	for _, step := range []func() error{l.Roll, d.WriteLogStarts, d.WriteHighWatermarks} {
 		if err := step(); err != nil {
@@ -39,7 +39,7 @@ func (n *node) writeHints(brokerEpoch int64) {
 }
 
 func TestUnwritableHintTakesNothingOffline(t *testing.T) {
-	for _, file := range []string{hintFile, extentsFile, flushMarkFile, holdersFile, storage.InventoryFile} {
+	for _, file := range []string{flushMarkFile, holdersFile, storage.InventoryFile} {
 		for fault, rules := range map[string][]errfs.Rule{
 			"immutable":           immutable(file),
 			"immutable temporary": immutable(vfs.StagedName(file)),
@@ -66,7 +66,7 @@ func TestUnwritableHintTakesNothingOffline(t *testing.T) {
 }
 
 func TestHintOfAnotherUserIsReplaced(t *testing.T) {
-	for _, file := range []string{hintFile, extentsFile, vfs.StagedName(storage.InventoryFile)} {
+	for _, file := range []string{vfs.StagedName(storage.InventoryFile)} {
 		n := filled(t)
 		n.die()
 		n.fs.Set(errfs.Rule{Op: errfs.Create, Path: "/a/" + file, Count: 1, Err: syscall.EACCES})
@@ -79,27 +79,18 @@ func TestHintOfAnotherUserIsReplaced(t *testing.T) {
 }
 
 // The operator may make the file writable again before the next start.
-func TestOutdatedHintThatCouldNotBeRemovedIsNotBelieved(t *testing.T) {
-	for file, outdate := range map[string]func(*node, *Dir){
-		hintFile:              func(n *node, d *Dir) { n.set.Fail(d, syscall.EIO) },
-		extentsFile:           func(n *node, _ *Dir) { n.writeHints(1) },
-		storage.InventoryFile: func(n *node, _ *Dir) { n.writeHints(1) },
-	} {
+func TestOutdatedInventoryThatCouldNotBeRemovedIsNotBelieved(t *testing.T) {
+	for _, isOutdated := range []bool{false, true} {
 		n := filled(t)
 		n.writeHints(1)
-		_, d := n.set.Log(tp("t", 0))
-		n.fs.Set(immutable(file)...)
-		outdate(n, d)
+		if isOutdated {
+			n.fs.Set(immutable(storage.InventoryFile)...)
+			n.writeHints(1)
+		}
 		n.die()
 		n.fs.Set()
-		l := n.start().loads[0]
-		believed := map[string]bool{
-			hintFile: l.resumed, extentsFile: l.recorded.rows != nil, storage.InventoryFile: l.listings != nil,
-		}
-		for name, isBelieved := range believed {
-			if isBelieved == (name == file) && (isBelieved || file != hintFile) {
-				t.Errorf("%s is outdated; %s is believed: %t", file, name, isBelieved)
-			}
+		if isBelieved := n.start().loads[0].listings != nil; isBelieved == isOutdated {
+			t.Errorf("outdated: %t, believed: %t", isOutdated, isBelieved)
 		}
 	}
 }
@@ -108,7 +99,7 @@ func TestFlushMarkThatCouldNotBeRemovedIsNotBelieved(t *testing.T) {
 	for _, withdrawn := range []bool{false, true} {
 		n := filled(t)
 		_, d := n.set.Log(tp("t", 0))
-		d.MarkFlushed(1)
+		n.set.MarkFlushed(1)
 		n.fs.Set(immutable(flushMarkFile)...)
 		if withdrawn {
 			d.UnmarkFlushed()

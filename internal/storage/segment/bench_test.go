@@ -112,7 +112,7 @@ func BenchmarkRecover(b *testing.B) {
 	s := benchSegment(b, 50_000)
 	b.SetBytes(s.Size())
 	for b.Loop() {
-		if r, err := s.Recover(Known{}, keepNothing, nop); err != nil || r.Cut != 0 {
+		if r, err := s.Recover(Mark{}, keepNothing, nop); err != nil || r.Cut != 0 {
 			b.Fatal(r, err)
 		}
 	}

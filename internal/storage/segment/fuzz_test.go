@@ -42,7 +42,7 @@ func FuzzRecover(f *testing.F) {
 
 		next := int64(7)
 		var seen []byte
-		r, err := s.Recover(Known{}, keepNothing, func(e Entry) error {
+		r, err := s.Recover(Mark{}, keepNothing, func(e Entry) error {
 			if !e.CheckCRC() || e.LastOffset() < next {
 				t.Fatalf("a bad batch was taken at %d", e.Pos)
 			}
@@ -109,7 +109,7 @@ func FuzzIndexes(f *testing.F) {
 		_, err = s.TruncateTo(30)
 		known(err)
 
-		_, err = s.Recover(Known{}, keepNothing, nop)
+		_, err = s.Recover(Mark{}, keepNothing, nop)
 		must(t, err)
 		must(t, s.SanityCheck(true))
 		for offset := range s.mu.last {

@@ -359,13 +359,6 @@ func (x *sparse) keep(v *view, n int) error {
 	return x.h.truncate(int64(n) * int64(x.kind.size()))
 }
 
-// adopt takes over the entries of a dead process, which may not have synced them.
-func (x *sparse) adopt() error {
-	x.h.dirty.Store(true)
-	_, err := x.load()
-	return err
-}
-
 // reset drops whatever follows a mark.
 func (x *sparse) reset(m IndexMark) error {
 	v := m.view()

@@ -136,35 +136,17 @@ type Recovered struct {
 	Reason     error // why they were: a *CorruptError; nil when nothing was
 }
 
-// Known is what Recover need not find out. The zero value makes it check everything.
-type Known struct {
-	// Mark is where it begins. The segment must match it; see Matches.
-	Mark Mark
-	// Whole is the position below which no write was torn. There it leaves CRCs to visit.
-	Whole int64
-	// KeepIndexes says that the offset and time indexes lack only their last entries. Nothing may be cut then.
-	KeepIndexes bool
-}
-
-// LastIndexed returns the position of the last batch in the offset index, or 0.
-func (s *Segment) LastIndexed() (int64, error) {
-	v, err := s.offsets.load()
-	if err != nil {
-		return 0, err
-	}
-	return v.last.value, nil
-}
-
 // Recover reads the log file, checks every batch (length, magic, CRC, offsets that rise and are in the segment's
 // range), cuts the file before the first that is broken, and makes the entries of both indexes anew. Those of the
 // transaction index come from visit, which gets each good batch and calls AppendAborted. The Entry is only valid
 // during the call. An error of visit, or of the disk, ends the recovery: it has to be run again.
 //
+// It begins at a mark, which the segment must match; see Matches. The zero mark is the start of the file.
 // keep is called with the range of bytes that is about to be cut; its error prevents the cut.
 //
 // Nothing is synced: call MarkUnsynced and Flush.
-func (s *Segment) Recover(known Known, keep func(from, to int64) error, visit func(Entry) error) (Recovered, error) {
-	r, err := s.recoverBatches(known, keep, visit)
+func (s *Segment) Recover(mark Mark, keep func(from, to int64) error, visit func(Entry) error) (Recovered, error) {
+	r, err := s.recoverBatches(mark, keep, visit)
 	if err == nil {
 		return r, nil
 	}
@@ -178,13 +160,13 @@ func (s *Segment) Recover(known Known, keep func(from, to int64) error, visit fu
 }
 
 func (s *Segment) recoverBatches(
-	known Known, keep func(from, to int64) error, visit func(Entry) error,
+	mark Mark, keep func(from, to int64) error, visit func(Entry) error,
 ) (Recovered, error) {
-	size, err := s.startRecovery(known)
+	size, err := s.startRecovery(mark)
 	if err != nil {
 		return Recovered{}, err
 	}
-	r := Recovered{NextOffset: max(s.base, known.Mark.Next)}
+	r := Recovered{NextOffset: max(s.base, mark.Next)}
 	f, err := s.log.acquire(false)
 	if err != nil {
 		return r, err
@@ -192,12 +174,10 @@ func (s *Segment) recoverBatches(
 	defer f.Release()
 	w := newLargeWindow(s, f)
 	defer w.free()
-	pos, end := known.Mark.Pos, min(size, math.MaxInt32)
+	pos, end := mark.Pos, min(size, math.MaxInt32)
 	for {
 		e, ok, err := w.entry(pos, end)
-		if ok && pos < known.Whole {
-			err = s.checkOffsets(e, r.NextOffset)
-		} else if ok {
+		if ok {
 			err = s.checkRecovered(e, r.NextOffset)
 		}
 		var broken *CorruptError
@@ -234,8 +214,7 @@ func (s *Segment) recoverBatches(
 }
 
 // startRecovery goes back to a mark, and returns the size of the log file.
-func (s *Segment) startRecovery(known Known) (int64, error) {
-	m := known.Mark
+func (s *Segment) startRecovery(m Mark) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	info, err := s.log.stat()
@@ -254,14 +233,7 @@ func (s *Segment) startRecovery(known Known) (int64, error) {
 	}
 	s.largest.Store(new(m.Largest))
 	s.first.Store(nil)
-	return info.Size(), errors.Join(s.prepareIndexes(known), s.txns.reset(m.AbortedBytes))
-}
-
-func (s *Segment) prepareIndexes(known Known) error {
-	if known.KeepIndexes {
-		return errors.Join(s.offsets.adopt(), s.times.adopt())
-	}
-	return errors.Join(s.offsets.reset(known.Mark.Offsets), s.times.reset(known.Mark.Times))
+	return info.Size(), errors.Join(s.offsets.reset(m.Offsets), s.times.reset(m.Times), s.txns.reset(m.AbortedBytes))
 }
 
 // checkRecovered says why a batch that is whole cannot be the next one. The CRC does not cover the base offset, so a
@@ -270,10 +242,6 @@ func (s *Segment) checkRecovered(e Entry, next int64) error {
 	if !e.CheckCRC() {
 		return s.corruptLog(e.Pos, errors.New("the CRC is wrong"))
 	}
-	return s.checkOffsets(e, next)
-}
-
-func (s *Segment) checkOffsets(e Entry, next int64) error {
 	first, last := e.LastOffset(), e.LastOffset()
 	if b, ok := e.Batch(); ok {
 		first = b.BaseOffset()

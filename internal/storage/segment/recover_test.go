@@ -77,7 +77,7 @@ func TestSameIndexesAsKafka(t *testing.T) {
 		write(t, f, 0, ExtLog, log)
 		s := open(t, goldenOptions(f))
 		var seen []byte
-		r, err := s.Recover(Known{}, keepNothing, func(e Entry) error { seen = append(seen, e.Entry...); return nil })
+		r, err := s.Recover(Mark{}, keepNothing, func(e Entry) error { seen = append(seen, e.Entry...); return nil })
 		if err != nil || r.Cut != 0 || r.Reason != nil || r.NextOffset != 503 || !bytes.Equal(seen, log) {
 			t.Errorf("Recover = %+v, %v", r, err)
 		}
@@ -182,7 +182,7 @@ func TestRecoverCuts(t *testing.T) {
 			write(t, f, 100, ExtTxnIndex, []byte("nonsense"))
 			s := open(t, options(f, 100))
 			var seen []byte
-			r, err := s.Recover(Known{}, keepNothing, func(e Entry) error {
+			r, err := s.Recover(Mark{}, keepNothing, func(e Entry) error {
 				if e.Pos != int64(len(seen)) {
 					t.Errorf("batch at %d after %d bytes", e.Pos, len(seen))
 				}
@@ -266,7 +266,7 @@ func TestOldFormats(t *testing.T) {
 			}
 		}
 		if round == 0 {
-			r, err := s.Recover(Known{}, keepNothing, nop)
+			r, err := s.Recover(Mark{}, keepNothing, nop)
 			if err != nil || r.Cut != 0 || r.Batches != int(n) {
 				t.Fatalf("Recover = %+v, %v", r, err)
 			}
@@ -332,7 +332,7 @@ func TestSanityCheck(t *testing.T) {
 					t.Errorf("SanityCheck(%v) = %v", deep, err)
 				}
 			}
-			_, err := s.Recover(Known{}, keepNothing, func(e Entry) error {
+			_, err := s.Recover(Mark{}, keepNothing, func(e Entry) error {
 				if e.LastOffset() == 111 {
 					return s.AppendAborted(AbortedTxn{1, 101, 110, 101})
 				}
@@ -376,13 +376,13 @@ func TestRecoverStops(t *testing.T) {
 	fill(t, s, 10)
 	stop := errors.New("stop")
 	n, size := 0, s.Size()
-	if _, err := s.Recover(Known{}, keepNothing, func(Entry) error { n++; return stop }); err != stop || n != 1 {
+	if _, err := s.Recover(Mark{}, keepNothing, func(Entry) error { n++; return stop }); err != stop || n != 1 {
 		t.Errorf("Recover = %v after %d visits", err, n)
 	}
 	if s.Size() != size {
 		t.Errorf("the segment has %d of its %d bytes", s.Size(), size)
 	}
-	if r, err := s.Recover(Known{}, keepNothing, nop); err != nil || r.Batches != 10 {
+	if r, err := s.Recover(Mark{}, keepNothing, nop); err != nil || r.Batches != 10 {
 		t.Errorf("Recover = %+v, %v", r, err)
 	}
 }
@@ -504,7 +504,7 @@ func checkCut(t *testing.T, where string, dead *memfs.FS, base int64, states [][
 		return
 	}
 	var got []byte
-	r, err := s.Recover(Known{}, keepNothing, func(e Entry) error { got = append(got, e.Entry...); return nil })
+	r, err := s.Recover(Mark{}, keepNothing, func(e Entry) error { got = append(got, e.Entry...); return nil })
 	if err != nil {
 		t.Fatalf("%s: %v", where, err)
 	}

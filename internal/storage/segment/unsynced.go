@@ -14,22 +14,14 @@ import (
 // those writes, they are still readable, but no fsync stores them until they are written again. Its ranges are guarded
 // by Segment.mu.
 type unsynced struct {
-	log, offsets, times byteRange
-	// intact means that the batches in log had valid CRCs at the recovery.
-	intact bool
+	log, times byteRange
 }
 
-// MarkUnsynced makes the next flush rewrite the batches from a position on, and the index entries that Recover has kept
-// above its mark. It follows Recover, which got known. Pass intact unless some of those batches are damaged.
-func (s *Segment) MarkUnsynced(pos int64, known Known, intact bool) {
+// MarkUnsynced makes the next flush rewrite the batches from a position on. It follows Recover.
+func (s *Segment) MarkUnsynced(pos int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	u := &unsynced{log: byteRange{pos, s.Size()}, intact: intact}
-	if known.KeepIndexes {
-		u.offsets = s.offsets.locateAbove(known.Mark.Offsets)
-		u.times = s.times.locateAbove(known.Mark.Times)
-	}
-	s.unsynced.Store(u)
+	s.unsynced.Store(&unsynced{log: byteRange{pos, s.Size()}})
 }
 
 // MarkRollUnsynced makes the next flush rewrite the entry that Deactivate adds to the time index.
@@ -42,12 +34,6 @@ func (s *Segment) MarkRollUnsynced() error {
 	s.unsynced.Store(&unsynced{times: byteRange{last, info.Size()}})
 	s.times.h.dirty.Store(true)
 	return nil
-}
-
-// locateAbove returns the bytes of the file's entries after a mark.
-func (x *sparse) locateAbove(m IndexMark) byteRange {
-	size := int64(x.kind.size())
-	return byteRange{m.Entries * size, int64(x.view.Load().disk) * size}
 }
 
 // HasUnsynced reports whether RewriteUnsynced has something to do.
@@ -63,9 +49,6 @@ func (s *Segment) RewriteUnsynced() error {
 	if err := s.rewriteRecords(); err != nil {
 		return err
 	}
-	if err := s.rewriteRange(&u.offsets, s.offsets.h.rewriteBytes); err != nil {
-		return err
-	}
 	if err := s.rewriteRange(&u.times, s.times.h.rewriteBytes); err != nil {
 		return err
 	}
@@ -79,12 +62,8 @@ func (s *Segment) rewriteRecords() error {
 	if u == nil {
 		return nil
 	}
-	step := s.log.rewriteBytes
-	if u.intact {
-		step = s.rewriteBatches
-	}
 	return s.rewriteRange(&u.log, func(r *byteRange, buf *[]byte) error {
-		return s.keepAgeLocked(func() error { return step(r, buf) })
+		return s.keepAgeLocked(func() error { return s.rewriteBatches(r, buf) })
 	})
 }
 

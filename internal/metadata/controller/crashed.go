@@ -1,0 +1,94 @@
+package controller
+
+import (
+	"slices"
+
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
+	"weir/internal/protocol/logend"
+)
+
+// A broker that has crashed with every acknowledged record on disk says so when it registers, and keeps its place in
+// the ELR. That place is stored in the metadata, so further crashes and a new controller do not end it.
+//
+// A disk that was restored from a snapshot looks like a crash too. So before such a replica leads from the ELR, the
+// replicas report their logs as for an unclean recovery (recovery.go), and these rules choose among them:
+//
+//   - The most complete eligible log wins.
+//   - A log from outside wins only if it continues that log, and so cannot replace any of its records.
+//   - Other replicas are awaited for a session timeout at most. Those that are down are not awaited if two logs agree.
+//
+// The highest leader epoch alone would be the wrong measure. Suppose that broker 1 stores x in epoch 1, which broker 3
+// copies. Broker 2 stores y at that offset in epoch 2, and fails. Broker 3 leads in epoch 3, commits x, and appends
+// nothing. After a power cut, the log of broker 2 has the highest epoch, but only the ELR shows that x was committed.
+
+// hasCrashed reports whether a broker's last start followed a crash that has left it all its records of a topic.
+func hasCrashed(img *image.Image, broker int32, topic string) bool {
+	b, registered := img.Broker(broker)
+	return registered && b.FlushedTopics().Has(topic)
+}
+
+// listCrashed returns the live replicas that are eligible, and wait only for the comparison.
+func (r *recovery) listCrashed(img *image.Image, topic string, p *image.Partition, t tally) []int32 {
+	if p.Recovering && len(p.ISR) > 0 { // without an ELR, the ISR keeps a member that has lost records
+		return nil
+	}
+	return slices.DeleteFunc(slices.Concat(t.reported, t.silent), func(id int32) bool {
+		isDamaged := r.replicas[id].end == nil && r.replicas[id].bound != nil
+		return isDamaged || !standing.IsEligible(p.ISR, p.ELR, id) || !hasCrashed(img, id, topic)
+	})
+}
+
+// chooseCrashed returns the leader of a partition with such replicas, or nobody while more reports may come.
+// With hurry it does not wait for brokers that are down.
+func (c *Core) chooseCrashed(
+	nowMs int64, img *image.Image, id image.PartitionID, t tally, crashed []int32, hurry bool,
+) int32 {
+	r := c.soft.recoveries[id]
+	isOverdue := slices.ContainsFunc(crashed, func(b int32) bool {
+		return nowMs-r.replicas[b].liveSinceMs >= c.o.SessionTimeoutMs
+	})
+	reported := without(crashed, t.silent...)
+	switch {
+	case t.expected && !isOverdue:
+		return nobody
+	case len(reported) == 0:
+		return standing.ChooseLeader(img, c.getStance, crashed)
+	}
+	best := r.findBest(reported)
+	base := *r.replicas[best[0]].end
+	longer := slices.DeleteFunc(slices.Clone(t.reported), func(other int32) bool {
+		return r.replicas[other].lacksPrefix || !r.replicas[other].end.Continues(base)
+	})
+	if len(longer) > 0 {
+		best = r.findBest(longer)
+	}
+	if len(t.absent) > 0 && !r.agree(t.reported) && !isOverdue && !hurry {
+		return nobody
+	}
+	return standing.ChooseLeader(img, c.getStance, best)
+}
+
+// agree reports whether at least two replicas have reported, and all end in the same leader epoch. A restored snapshot
+// among them would then be continued by another log.
+func (r *recovery) agree(reported []int32) bool {
+	first := r.replicas[reported[0]].end.Epoch
+	differs := func(id int32) bool { return r.replicas[id].end.Epoch != first }
+	return len(reported) >= 2 && !slices.ContainsFunc(reported, differs)
+}
+
+// findBest returns those of some replicas that have reported the most complete log. It leaves out the ones that lack
+// their oldest segments, if others remain.
+func (r *recovery) findBest(reported []int32) []int32 {
+	ends := make([]logend.End, len(reported))
+	for i, id := range reported {
+		ends[i] = *r.replicas[id].end
+	}
+	end := ends[logend.Best(ends)]
+	best := slices.DeleteFunc(slices.Clone(reported), func(id int32) bool { return *r.replicas[id].end != end })
+	intact := slices.DeleteFunc(slices.Clone(best), func(id int32) bool { return r.replicas[id].lacksPrefix })
+	if len(intact) > 0 {
+		return intact
+	}
+	return best
+}
