@@ -45,6 +45,7 @@ const (
 	RiskEndsProtection
 	RiskCutsOff
 	RiskKeepsLittle
+	RiskLosesWrites
 )
 
 var riskTitles = [...]string{
@@ -70,6 +71,7 @@ var riskTitles = [...]string{
 	RiskEndsProtection: "This ends the protection",
 	RiskCutsOff:        "This can lock you out",
 	RiskKeepsLittle:    "This keeps next to nothing",
+	RiskLosesWrites:    "One failure can lose records",
 }
 
 // Risk is one way in which a change can do harm. Each needs consent: a yes, --yes, or a name typed in the console.
@@ -99,6 +101,7 @@ type Judge struct {
 	// LacksSubject reports whether the cluster's registry is seen to have no version of a subject.
 	LacksSubject func(registry.Subject) bool
 	ReadOffences func(topic string) (_ traffic.Offences, isComplete bool)
+	CountBrokers func() (_ int, isKnown bool)
 }
 
 // NewJudge returns a Judge that reads the nodes' settings, defaults and logins at most once.
@@ -111,7 +114,19 @@ func NewJudge(ctx context.Context, c *client.Client, caller string) Judge {
 		ReadLogins:   sync.OnceValue(func() NodeLogins { return readNodeLogins(ctx, c, nodes()) }),
 		KeepsRecords: func(topic string) bool { return keepsRecords(ctx, c, topic, defaults) },
 		ReadFormer:   func(of client.Resource) (Former, error) { return ReadFormer(ctx, c, of) },
+		CountBrokers: NewBrokerCounter(ctx, c),
 	}
+}
+
+// NewBrokerCounter returns a function for Judge.CountBrokers. It asks once, and counts brokers that are down too.
+func NewBrokerCounter(ctx context.Context, c *client.Client) func() (int, bool) {
+	return sync.OnceValues(func() (int, bool) {
+		cluster, err := c.Cluster(ctx, "describeCluster", true)
+		if err != nil {
+			return 0, false
+		}
+		return len(cluster.Brokers), true
+	})
 }
 
 func (j Judge) settings() NodeSettings {
@@ -190,8 +205,27 @@ func affectsConnections(key string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(key, part) })
 }
 
-// JudgeNewTopic judges the settings with which a topic is created.
-func (j Judge) JudgeNewTopic(topic string, values map[string]string) (risks []Risk) {
+// judgeReplicas judges a replication factor of 2, which looks safe but is not, where the cluster has room for more.
+func (j Judge) judgeReplicas(replicas int) []Risk {
+	if replicas != 2 {
+		return nil
+	}
+	if j.CountBrokers != nil {
+		brokers, isKnown := j.CountBrokers()
+		if isKnown && brokers < config.DefaultReplicas {
+			return nil
+		}
+	}
+	return []Risk{{RiskLosesWrites, "While one of two replicas is down, the other alone acknowledges writes, which " +
+		"are lost if its disk fails. With min.insync.replicas=2, writes stop instead. Three replicas avoid both."}}
+}
+
+// JudgeNewTopic judges the replication factor and the settings that were chosen for a new topic.
+func (j Judge) JudgeNewTopic(topic string, replicas int, values map[string]string) (risks []Risk) {
+	if config.TurnsSyncsOff(values[config.KeySync]) {
+		risks = append(risks, Risk{RiskLosesWrites, syncsOffRisk})
+	}
+	risks = append(risks, j.judgeReplicas(replicas)...)
 	for _, text := range ExplainTinyLimits(values) {
 		risks = append(risks, Risk{RiskKeepsLittle, text + ". A value may have a unit, as in 30d or 10GiB."})
 	}

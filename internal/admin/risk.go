@@ -36,6 +36,11 @@ func DataLossRisk(key, old string, value *string) string {
 		return policyRisk(old, value)
 	case "unclean.leader.election.enable":
 		return riskIf(old != "true" && mayBe(value, "true"), "A replica that lacks acknowledged records can lead. They are then lost.")
+	case config.KeySync:
+		return riskIf(!mayBe(&old, "false") && mayBe(value, "false"), syncsOffRisk)
+	case "weir.acks.one.commit.enable":
+		return riskIf(!mayBe(&old, "false") && mayBe(value, "false"),
+			"The leader alone will acknowledge writes with acks=1, so any change of leader can lose them.")
 	case "remote.storage.enable":
 		return riskIf(old == "true" && mayBe(value, "false"), "All records that are only in remote storage will be deleted. To keep them, set remote.log.copy.disable=true instead.")
 	}
@@ -49,7 +54,12 @@ func riskIf(risky bool, text string) string {
 	return ""
 }
 
-func mayBe(value *string, word string) bool { return value == nil || strings.EqualFold(*value, word) }
+const syncsOffRisk = "With " + config.KeySync + "=false, " + config.SyncsOffRisk + "."
+
+// mayBe compares as brokers parse, without regard to case and outer spaces.
+func mayBe(value *string, word string) bool {
+	return value == nil || strings.EqualFold(config.Trim(*value), word)
+}
 
 // isLower reports whether a limit may shrink. Negative limits are unlimited.
 func isLower(old string, value *string) bool {

@@ -23,7 +23,9 @@ type dynamic struct {
 // the cleaner look at its keys, and warns of what was changed without effect.
 func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 	node := strconv.Itoa(int(d.b.o.Node.NodeID))
-	if !slices.ContainsFunc(delta.ChangedConfigs(), func(r image.Resource) bool {
+	changed := delta.ChangedConfigs()
+	d.b.warnOfSyncsOff(img, changed, node)
+	if !slices.ContainsFunc(changed, func(r image.Resource) bool {
 		return r.Type == image.ResourceBroker && (r.Name == "" || r.Name == node)
 	}) {
 		return

@@ -45,10 +45,15 @@ func (e *Effective) DescribeTopic(overrides map[string]string) []Entry {
 	var out []Entry
 	for _, k := range Keys(ScopeTopic) {
 		raw, set := overrides[k.Name]
+		entry := Entry{Name: k.Name, Type: int8(k.Type), Doc: k.Doc}
+		if k.Name == KeySync && !set && !e.Bool(KeySync) {
+			// It counts as a default, so that no tool copies it to another cluster.
+			out = append(out, entry.finish(new("false")))
+			continue
+		}
 		if (k.Internal || k.Added) && !set {
 			continue
 		}
-		entry := Entry{Name: k.Name, Type: int8(k.Type), Doc: k.Doc}
 		if k.Name == keyMinISR && raw == meaning.LoweredMinISR {
 			// It counts as inherited, so that no tool copies it to another topic, or tries to remove it.
 			entry.Synonyms = []Synonym{

@@ -3,6 +3,7 @@ package config
 import (
 	"maps"
 	"math"
+	"slices"
 	"testing"
 )
 
@@ -53,6 +54,23 @@ func TestFileThatTurnsSyncsOffGetsAWarning(t *testing.T) {
 		_, warnings, err := Load("f", []byte(file), nil)
 		if err != nil || len(warnings) != want || want == 1 && warnings[0].Key != KeySync {
 			t.Errorf("%s: %v, %v", file, warnings, err)
+		}
+	}
+}
+
+func TestTopicShowsThatItInheritsNoSyncs(t *testing.T) {
+	static, _, err := Load("f", nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for cluster, want := range map[string]bool{"false": true, "true": false} {
+		rows := NewEffective(static, map[string]string{KeySync: cluster}, nil).DescribeTopic(nil)
+		isListed := slices.ContainsFunc(rows, func(e Entry) bool { return e.Name == KeySync })
+		isOff := slices.ContainsFunc(rows, func(e Entry) bool {
+			return e.Name == KeySync && *e.Value == "false" && e.IsDefault
+		})
+		if isListed != want || isOff != want {
+			t.Errorf("with %s for the cluster: listed %t, off by default %t", cluster, isListed, isOff)
 		}
 	}
 }

@@ -57,6 +57,7 @@ func TestOnlyAHarmlessLeftoverApplies(t *testing.T) {
 		"LOG_RETENTION_HOURS=-1":               true,
 		"LOG_RETENTION_HOURS=168":              true,
 		"LOG_RETENTION_MINUTES=10080":          true,
+		"LOG_FLUSH_INTERVAL_MESSAGES=10000":    true,
 		"DELETE_TOPIC_ENABLE=true":             true,
 		"UNCLEAN_LEADER_ELECTION_ENABLE=false": true,
 
@@ -66,7 +67,7 @@ func TestOnlyAHarmlessLeftoverApplies(t *testing.T) {
 		"LOG_RETENTION_BYTES=9000000000":           false,
 		"LOG_LOCAL_RETENTION_MS=1":                 false,
 		"LOG_CLEANUP_POLICY=compact":               false,
-		"LOG_FLUSH_INTERVAL_MESSAGES=2":            false,
+		"WEIR_SYNC_ENABLE=false":                   false,
 		"OFFSETS_RETENTION_MINUTES=10080":          false,
 		"UNCLEAN_LEADER_ELECTION_ENABLE= TRUE":     false,
 		"UNCLEAN_LEADER_ELECTION_ENABLE=${env:ON}": false,

@@ -12,7 +12,8 @@ import (
 var (
 	// harmlessKey matches common tuning, and the ids. A node does not start with another id than its data has.
 	harmlessKey = lazy.Regexp(`^((node|broker)\.id|auto\.create\.topics\.enable|num\.partitions|` +
-		`group\.initial\.rebalance\.delay\.ms|(compression|socket|replica\.fetch)\..+)$`)
+		`group\.initial\.rebalance\.delay\.ms|log\.flush\.interval\.(messages|ms)|` +
+		`(compression|socket|replica\.fetch)\..+)$`)
 	listenerKey = lazy.Regexp(`^((advertised\.)?listeners|listener\.security\.protocol\.map|` +
 		`inter\.broker\.listener\.name)$`)
 	// restriction matches a key=value that may keep clients out. A config provider can supply any protocol.

@@ -180,7 +180,9 @@ var dataCauses = []cause{
 	{func(c *Cluster) { c.Topics[0].MinInSync = 1; c.setTopicKey("min.insync.replicas", "1") },
 		Advice, "topics with three replicas or more inherit min.insync.replicas=1: t", "weir cluster set min.insync.replicas=2"},
 	{func(c *Cluster) { c.Topics[0].MinInSync, c.Topics[0].MinSource = 1, true }, Advice, "min.insync.replicas=1 with three replicas or more: t", "=2"},
-	{func(c *Cluster) { c.setFlushing("1", "__transaction_state", "1000") },
+	{func(c *Cluster) { c.setFlushing(unsyncedByItself, "__transaction_state", syncedByDefault) },
+		Advice, "topics have weir.sync.enable=false: t", "weir topic set t weir.sync.enable=true"},
+	{func(c *Cluster) { c.setFlushing(syncedByDefault, "__transaction_state", unsyncedByItself) },
 		Advice, "records are flushed, but offsets or transactions are not: t", "flush.messages=1"},
 	{func(c *Cluster) { c.setTopicKey(uncleanKey, "true") }, Advice, "topics inherit unclean.leader.election.enable=true: t", "weir cluster set"},
 	{func(c *Cluster) {

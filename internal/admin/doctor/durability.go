@@ -80,7 +80,17 @@ func (c *Cluster) defaultsToBuiltInMinimum() bool {
 
 // uncommittedAcks reports brokers that acknowledge acks=1 before the commit.
 func uncommittedAcks(c *Cluster) []Finding {
-	const key = "weir.acks.one.commit.enable"
+	return c.reportSwitchedOff("weir.acks.one.commit.enable", Finding{
+		Severity: Risk,
+		Why:      "the leader alone acknowledges acks=1, so any change of leader can lose acknowledged records",
+		Cures: []Cure{{
+			What: "let acks=1 wait for the commit", Cost: "such writes take as long as those with acks=all",
+		}},
+	})
+}
+
+// reportSwitchedOff completes a finding with the brokers on which a key is false, and its cure with the commands.
+func (c *Cluster) reportSwitchedOff(key string, f Finding) []Finding {
 	var brokers []int32
 	commands := []string{c.setDefault(key + "=true")} // it overrides the files too, without a restart
 	for _, n := range c.NodeSettings {
@@ -96,14 +106,10 @@ func uncommittedAcks(c *Cluster) []Finding {
 	if brokers == nil {
 		return nil
 	}
-	return []Finding{{
-		Severity: Risk, Title: key + "=false on " + nameNodes(inforce.Broker, brokers),
-		Why: "the leader alone acknowledges acks=1, so any change of leader can lose acknowledged records",
-		Cures: []Cure{{
-			What: "let acks=1 wait for the commit" + inParts(len(commands), maxCommands),
-			Cost: "such writes take as long as those with acks=all", Command: chain(commands),
-		}},
-	}}
+	f.Title = key + "=false on " + nameNodes(inforce.Broker, brokers)
+	f.Cures[0].What += inParts(len(commands), maxCommands)
+	f.Cures[0].Command = chain(commands)
+	return []Finding{f}
 }
 
 // twoReplicas reports topics that acknowledge with one copy, although the cluster has brokers for a third replica.

@@ -121,8 +121,12 @@ var troubles = []trouble{
 		props: map[string]string{"offsets.topic.num.partitions": "1"},
 		cause: func(p *patient) {
 			p.backlog(2, 0)
-			p.weir("configs --alter --topic __consumer_offsets --add-config flush.messages=1000")
+			p.weir("configs --alter --topic __consumer_offsets --add-config weir.sync.enable=false")
 		},
+	},
+	{
+		name: "unsynced", step: advice.Step{Finding: "weir.sync.enable=false: unsynced", Fix: "turn syncs on"},
+		cause: func(p *patient) { p.rig.Topic(p.name, "1:2:3", "weir.sync.enable=false") }, works: takesWrites,
 	},
 	{
 		name: "weekly", slow: true, step: advice.Step{Finding: "the offsets of group weekly expire soon", Fix: "save the offsets", Moves: []string{"weekly", "other/100%"}},

@@ -3,29 +3,45 @@ package doctor
 import (
 	"strings"
 	"testing"
+
+	"weir/internal/config"
 )
 
-// setFlushing gives topic t and a new internal topic their flush.messages.
-func (c *Cluster) setFlushing(records, internalTopic, state string) {
+const kafkasInterval = "9223372036854775807"
+
+// These are a topic's settings as a broker describes them.
+var (
+	syncedByDefault   = Settings{flushKey: {Value: kafkasInterval}}
+	withCopiedLine    = Settings{flushKey: {Value: "10000", OfTopic: true}}
+	unsyncedByItself  = Settings{flushKey: {Value: kafkasInterval}, config.KeySync: {Value: "false", OfTopic: true}}
+	unsyncedByBrokers = Settings{flushKey: {Value: kafkasInterval}, config.KeySync: {Value: "false"}}
+	syncedByInterval  = Settings{flushKey: {Value: "1"}, config.KeySync: {Value: "false", OfTopic: true}}
+)
+
+// setFlushing gives topic t and a new internal topic their settings, on brokers of Weir.
+func (c *Cluster) setFlushing(records Settings, internalTopic string, state Settings) {
 	internal := c.Topics[0]
 	internal.Name, internal.Internal = internalTopic, true
 	c.Topics = append(c.Topics, internal)
-	c.TopicSettings = map[string]Settings{"t": {flushKey: {Value: records}}, internalTopic: {flushKey: {Value: state}}}
+	c.TopicSettings = map[string]Settings{"t": records, internalTopic: state}
+	c.Settings = map[int32]Settings{1: {config.KeyFastDetection: {Value: "true"}}}
 }
 
 func TestUnflushedStateIsFoundBesideAFlushedTopic(t *testing.T) {
-	const never = "9223372036854775807"
 	for _, x := range []struct {
-		records, topic, state string
-		findings              int
+		records  Settings
+		topic    string
+		state    Settings
+		findings int
 	}{
-		{"1", "__consumer_offsets", never, 1},
-		{"1", "__transaction_state", "2", 1},
-		{"1", "__share_group_state", never, 1},
-		{"1", "__transaction_state", "1", 0},
-		{"1", "__transaction_state", "", 0},      // its settings could not be read
-		{"1", "__remote_log_metadata", never, 0}, // brokers always flush it
-		{"1000", "__transaction_state", never, 0},
+		{syncedByDefault, "__consumer_offsets", unsyncedByItself, 1},
+		{syncedByInterval, "__transaction_state", unsyncedByBrokers, 1},
+		{withCopiedLine, "__share_group_state", unsyncedByItself, 1},
+		{syncedByDefault, "__transaction_state", withCopiedLine, 0},
+		{syncedByDefault, "__transaction_state", nil, 0},                 // its settings could not be read
+		{nil, "__transaction_state", unsyncedByBrokers, 0},               // likewise
+		{syncedByDefault, "__remote_log_metadata", unsyncedByBrokers, 0}, // brokers always flush it
+		{unsyncedByBrokers, "__transaction_state", unsyncedByBrokers, 0},
 	} {
 		c := healthy()
 		c.setFlushing(x.records, x.topic, x.state)
@@ -35,18 +51,37 @@ func TestUnflushedStateIsFoundBesideAFlushedTopic(t *testing.T) {
 	}
 }
 
+func TestOnlyATopicThatTurnsItsSyncsOffIsNamed(t *testing.T) {
+	for i, settings := range []Settings{unsyncedByItself, syncedByDefault, withCopiedLine, syncedByInterval, nil} {
+		c := healthy()
+		c.setFlushing(settings, offsetsTopic, syncedByDefault)
+		if got := syncsOffInTopics(c); (got != nil) != (i == 0) {
+			t.Errorf("%+v: found %+v", settings, got)
+		}
+	}
+}
+
 func TestPossibleLossNamesTheSettingThatAllowedIt(t *testing.T) {
-	for setting, want := range map[Setting]string{
-		{Value: "1"}:                   "",
-		{Value: "1000"}:                "log.flush.interval.messages of the brokers",
-		{Value: "1000", OfTopic: true}: "flush.messages of t",
+	for _, x := range []struct {
+		settings Settings
+		hasKafka bool
+		want     string
+	}{
+		{withCopiedLine, false, ""},
+		{syncedByInterval, true, ""},
+		{unsyncedByBrokers, false, "weir.sync.enable of the brokers"},
+		{unsyncedByItself, false, "weir.sync.enable of t"},
+		{syncedByDefault, true, "log.flush.interval.messages of Apache Kafka's brokers"},
 	} {
 		c := healthy()
-		c.TopicSettings = map[string]Settings{"t": {flushKey: setting}}
+		c.setFlushing(x.settings, offsetsTopic, nil)
+		if x.hasKafka {
+			c.Settings[2] = Settings{}
+		}
 		var f Finding
 		nameUnflushed(c, "t", &f)
-		if (len(f.Cures) == 0) != (want == "") || want != "" && !strings.Contains(f.Cures[0].What, want) {
-			t.Errorf("%+v: %+v", setting, f.Cures)
+		if (len(f.Cures) == 0) != (x.want == "") || x.want != "" && !strings.Contains(f.Cures[0].What, x.want) {
+			t.Errorf("%+v: %+v", x, f.Cures)
 		}
 	}
 }

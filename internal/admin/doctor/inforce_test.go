@@ -36,6 +36,8 @@ var settingCauses = []cause{
 	}, Advice, "topics with three replicas or more inherit min.insync.replicas=1: t", "unset min.insync.replicas"},
 	{func(c *Cluster) { c.setFiles(map[string]string{acksOneKey: "false"}, safeFile, "", "", "") },
 		Risk, acksOneKey + "=false on brokers 1, 2, 3", "weir cluster set " + acksOneKey + "=true"},
+	{func(c *Cluster) { c.setFiles(map[string]string{"weir.sync.enable": "false"}, safeFile, "", "", "") },
+		Advice, "weir.sync.enable=false on brokers 1, 2, 3", "weir cluster set weir.sync.enable=true"},
 	{func(c *Cluster) { c.setFiles(nil, safeFile, "", acksOneKey+"=false", acksOneKey+"=true") },
 		Risk, acksOneKey + "=false on broker 2", "weir cluster set " + acksOneKey + "=true"},
 	{func(c *Cluster) { c.setFiles(nil, safeFile, "", "default.replication.factor=1", "") },

@@ -36,7 +36,7 @@ func TestHealthyRegistryHasNoFinding(t *testing.T) {
 
 func TestFlushedSchemasNeedNoFlushedOffsets(t *testing.T) {
 	c := healthy()
-	c.setFlushing("1", "__consumer_offsets", "2")
+	c.setFlushing(syncedByDefault, "__consumer_offsets", unsyncedByItself)
 	c.Topics[0].Name, c.TopicSettings[registry.Topic] = registry.Topic, c.TopicSettings["t"]
 	if got := unflushedState(c); got != nil {
 		t.Errorf("found %+v", got)

@@ -60,7 +60,7 @@ var topicKeys = []string{
 	"min.insync.replicas", uncleanKey, timestampTypeKey, "message.timestamp.after.max.ms",
 	maxBatchKey, maxDecompressedKey,
 	config.TieredKey, localRetentionKey, copyDisabledKey, flushKey, "segment.bytes", "segment.ms",
-	"min.compaction.lag.ms", "max.compaction.lag.ms",
+	"min.compaction.lag.ms", "max.compaction.lag.ms", config.KeySync,
 }
 
 // slowFailover has nothing to say about a single broker, which has no other to fail over to.

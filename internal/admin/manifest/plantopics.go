@@ -117,7 +117,7 @@ func (p *Plan) planCreation(judge admin.Judge, t Topic, created map[string]strin
 		details = append(details, key+"="+addUnit(key, values[key]))
 	}
 	detail := cmp.Or(strings.Join(details, " "), "the brokers' defaults")
-	p.addChange(Add, "topic", t.Name, detail, judge.JudgeNewTopic(t.Name, values)...)
+	p.addChange(Add, "topic", t.Name, detail, judge.JudgeNewTopic(t.Name, int(t.Replicas), values)...)
 	p.Create = append(p.Create, t)
 }
 

@@ -3,6 +3,7 @@ package setting
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,8 +34,9 @@ func (plan *Change) judgeBrokers(ctx context.Context, c *client.Client, edits []
 			}
 		}
 		for _, risk := range risks {
-			if risk.Kind == admin.RiskDeletesRecords {
-				risk.Text += " This applies to every topic that does not set " + admin.TopicKey(edit.Key) + " itself."
+			topicKey, hasTopicKey := config.Lookup(config.ScopeTopic, admin.TopicKey(edit.Key))
+			if risk.Kind == admin.RiskDeletesRecords && hasTopicKey {
+				risk.Text += " This applies to every topic that does not set " + topicKey.Name + " itself."
 			}
 			if risk.Kind == admin.RiskDeletesRecords && !isKnown {
 				risk.Text = "A broker's old value is unknown, so this may apply: " + risk.Text
@@ -58,6 +60,9 @@ func findInForce(entries []Entry, key string) string {
 			synonym, _ := config.Lookup(config.ScopeBroker, name)
 			return synonym.Normalize(*e.Value)
 		}
+	}
+	if strings.HasPrefix(key, "weir.") && k.Default != nil {
+		return *k.Default // brokers list our own keys only where they are set
 	}
 	return ""
 }

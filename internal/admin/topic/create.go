@@ -84,7 +84,7 @@ func PlanCreations(
 	if partitions < 0 {
 		count = 1 // the first result shows the brokers' default
 	}
-	judge := schemas.InformJudge(ctx, c, admin.Judge{})
+	judge := schemas.InformJudge(ctx, c, admin.Judge{CountBrokers: admin.NewBrokerCounter(ctx, c)})
 	for len(names) > 0 {
 		batch := names[:min(count, len(names))]
 		results, err := admin.CreateTopics(ctx, c, shape, batch, true)
@@ -126,7 +126,7 @@ func newCreation(
 		values[setting.Name], chosen[setting.Name] = *setting.Value, *setting.Value
 		concernsRetention = concernsRetention || slices.Contains(admin.RetentionKeys(), setting.Name)
 	}
-	plan.Risks = append(plan.Risks, judge.JudgeNewTopic(plan.Name, chosen)...)
+	plan.Risks = append(plan.Risks, judge.JudgeNewTopic(plan.Name, int(request.ReplicationFactor), chosen)...)
 	retention, expires := admin.ReadRetention(values)
 	if len(plan.Risks) == 0 && concernsRetention && expires && retention.IsLoose() {
 		plan.Notef("%s", retention.Explain())

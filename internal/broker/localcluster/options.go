@@ -79,7 +79,7 @@ func (n *Node) configure(o Options, voters string) error {
 		if w.Ignored {
 			return errors.New(w.Message)
 		}
-		if n.id == 1 {
+		if n.id == 1 && w.Key != config.KeySync { // such a cluster is known not to sync
 			o.Warn(w.Message)
 		}
 	}
