@@ -12,6 +12,7 @@
 //	  .weir-holders                      in the metadata directory: which broker incarnations have held it, see holdersFile
 //	  .weir-flushed                      the topics whose acknowledged records are on disk, see flushMark
 //	  .weir-journal-0, -1                copies of the records that their logs have not synced, see storage/journal
+//	  .weir-in-use.…/                    keeps Apache Kafka out while there is a journal, see journal.GuardFolder
 //	  TOPIC-N/                           a partition's log: opened by Load, made by Create
 //	  TOPIC-N.UUID-future/               a copy on its way from another directory: opened by Load
 //	  TOPIC-N.UUID-delete/               removed after file.delete.delay.ms

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"weir/internal/base/meaning"
@@ -198,12 +197,13 @@ func (l *loading) scan() error {
 	for _, e := range list {
 		link := e.Type()&fs.ModeSymlink != 0
 		// Releases up to 0.9 leave these at a crash. After a downgrade they would describe logs that have changed since.
-		if e.Name() == ".weir-session" || strings.HasPrefix(e.Name(), ".weir-extents") {
+		if journal.IsOfOlderRelease(e.Name()) {
 			if err := vfs.RemoveHint(s.o.FS, filepath.Join(l.dir.Path, e.Name())); err != nil {
 				return err
 			}
 		}
-		if !e.IsDir() && !link || e.Name() == metadataLogDir || e.Name() == "remote-log-index-cache" {
+		if !e.IsDir() && !link || e.Name() == metadataLogDir || e.Name() == "remote-log-index-cache" ||
+			e.Name() == journal.GuardFolder {
 			continue
 		}
 		path := filepath.Join(l.dir.Path, e.Name())

@@ -13,12 +13,27 @@ import (
 	"weir/internal/storage/journal"
 )
 
+// checkJournals stops the start before it has changed anything, if a journal may be outdated. Find meets any other
+// error again, and takes only that directory offline.
+func (s *Set) checkJournals() error {
+	var doubts []error
+	for _, d := range s.Dirs() {
+		err := journal.CheckCurrent(journal.Options{FS: s.o.FS, Dir: d.Path, MetadataLog: s.locateMetadataLog()})
+		if errors.As(err, new(*journal.DoubtError)) {
+			doubts = append(doubts, err)
+		}
+	}
+	return errors.Join(doubts...)
+}
+
+func (s *Set) locateMetadataLog() string { return filepath.Join(s.metadata.Path, metadataLogDir) }
+
 // openJournal replays the journal, before the folders of the logs are listed.
 func (l *loading) openJournal() error {
 	d, o := l.dir, l.dir.o
 	j, synced, err := journal.Open(journal.Options{
 		FS: space.Lend(o.FS, d.findReplayClaims), Dir: d.Path, DirID: d.ID,
-		MetadataLog: filepath.Join(l.set.metadata.Path, metadataLogDir),
+		MetadataLog: l.set.locateMetadataLog(),
 		Clock:       o.Clock, Rand: o.Rand, Logger: d.log, Pace: o.JournalPace,
 		Incomplete:          d.removeOpenFlushMark,
 		StoreRecoveryPoints: func() error { return d.refresh(checkpoint.RecoveryPointFile) },

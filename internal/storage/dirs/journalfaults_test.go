@@ -113,7 +113,7 @@ func (s *simulation) failSync(name string) error {
 	return pick(s.dice, syscall.EIO, syscall.ENOSPC)
 }
 
-// tidyAway removes the journal's files or tokens under the running node. No fault strikes until they are back.
+// tidyAway removes the journal's files, tokens or guards under the running node. No fault strikes until they are back.
 func (s *simulation) tidyAway() {
 	s.freeSpace()
 	if s.refusedFile != "" {
@@ -131,6 +131,7 @@ func (s *simulation) tidyAway() {
 	}
 	for _, d := range s.set.Dirs() {
 		s.require(d.journal.Load().Create())
+		paths = append(paths, filepath.Join(d.Path, journal.GuardFolder))
 	}
 	path := pick(s.dice, paths...)
 	s.note("tidied", path)
@@ -321,7 +322,45 @@ func (s *simulation) replaceFolder() {
 
 func isZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 
-// runOtherProgram lets a broker work on the logs that ignores the journal and the mark, and removes the token.
+func (s *simulation) removeTokens() {
+	for _, name := range s.ls(simMetadataLog) {
+		if journal.IsToken(name) {
+			s.require(s.disk.Remove(filepath.Join(simMetadataLog, name)))
+		}
+	}
+	s.require(s.disk.SyncDir(simMetadataLog))
+}
+
+// tidyAfterCrash does what an operator may do, and what Apache Kafka does before it meets the guard.
+func (s *simulation) tidyAfterCrash() {
+	pick(s.dice, s.kill, s.cutPower)()
+	s.note("tidied after a crash")
+	s.removeTokens()
+	s.restart(excuses{})
+}
+
+// obeyRefusal does what the message says, if a start refuses. It must refuse unless the journals are empty.
+func (s *simulation) obeyRefusal() {
+	const generationAt, saltAt = 8, 16
+	paths, content := s.readJournals()
+	isLive := func(path string) bool { return !isZero(content[path][generationAt:saltAt]) }
+	o := s.options()
+	o.FS = s.disk
+	err := Check(o)
+	if isRefused := errors.As(err, new(*journal.DoubtError)); isRefused != slices.ContainsFunc(paths, isLive) {
+		s.fail("after another program has run, the start returns %v", err)
+	}
+	if err != nil {
+		s.note("doubted")
+	}
+	for _, path := range paths {
+		s.require(s.disk.Remove(path))
+	}
+	s.require(s.disk.SyncVolume("/"))
+}
+
+// runOtherProgram lets a broker work on the logs that ignores the journal and the mark, and removes the token. It is
+// either release 0.8, or Apache Kafka after the operator has removed the guards.
 func (s *simulation) runOtherProgram() {
 	e := excuses{otherProgram: true}
 	if s.oneIn(2) {
@@ -345,13 +384,18 @@ func (s *simulation) runOtherProgram() {
 	for _, path := range paths {
 		s.storeFile(path, content[path])
 	}
-	for _, name := range s.ls(simMetadataLog) {
-		if strings.HasSuffix(name, segment.SuffixDeleted) {
-			s.require(s.disk.Remove(filepath.Join(simMetadataLog, name)))
+	s.removeTokens()
+	isKafka := s.oneIn(2)
+	for _, dir := range []string{"/a", "/b"} {
+		if isKafka {
+			s.require(s.disk.RemoveAll(filepath.Join(dir, journal.GuardFolder)))
+		} else {
+			s.storeFile(filepath.Join(dir, ".weir-extents"), nil)
 		}
 	}
 	s.require(s.disk.SyncVolume("/"))
 	s.cutPower()
+	s.obeyRefusal()
 	s.mustVouch = false
 	s.restart(excuses{distrusted: true})
 }

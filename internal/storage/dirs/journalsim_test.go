@@ -39,7 +39,7 @@ func TestJournalSimulation(t *testing.T) {
 	for _, event := range []string{
 		"journaled", "declined", "wrapped", "overlap", "refused", "kill", "power cut", "fault in a start",
 		"failed sync", "vouched", "lost and not vouched", "other program", "damage", "compacted", "moved", "same id",
-		"erased", "replaced folder", "tidied",
+		"erased", "replaced folder", "tidied", "tidied after a crash", "doubted",
 	} {
 		if len(seeds) >= 100 && counts[event] == 0 {
 			t.Errorf("no seed has had the event %q", event)

@@ -30,7 +30,7 @@ func (s *simulation) drawSteps() []func() {
 	}
 	for _, step := range []func(){
 		s.stopCleanly, s.rest, s.refuseWriteback, s.damageJournal, s.runOtherProgram, s.replaceFolder, s.liveBriefly,
-		s.tidyAway,
+		s.tidyAway, s.tidyAfterCrash,
 	} {
 		if s.oneIn(3) {
 			steps = append(steps, step)
@@ -374,6 +374,9 @@ func (s *simulation) stopCleanly() {
 	}
 	if paths, _ := s.readJournals(); len(paths) > 0 {
 		s.fail("a clean stop has left %v", paths)
+	}
+	if slices.Contains(append(s.ls("/a"), s.ls("/b")...), journal.GuardFolder) {
+		s.fail("a clean stop has left a guard")
 	}
 	s.observe()
 	s.mustVouch = false

@@ -188,7 +188,10 @@ func (s *Set) takeAll() error {
 	if len(missing) > 0 {
 		return &NotFormattedError{missing}
 	}
-	return s.checkMetadataPlace()
+	if err := s.checkMetadataPlace(); err != nil {
+		return err
+	}
+	return s.checkJournals()
 }
 
 // take locks d and reads its meta.properties. A missing directory or file is fs.ErrNotExist.

@@ -30,7 +30,7 @@ func (j *Journal) Checkpoint(ctx context.Context) error {
 		return ignoreShortage(errors.Join(j.w.active.restore(&j.o), j.w.other.restore(&j.o)))
 	})
 	if err == nil && exists {
-		err = ignoreShortage(j.o.restoreToken())
+		err = ignoreShortage(j.o.restoreGuards())
 	}
 	if err != nil || due == nil {
 		return err

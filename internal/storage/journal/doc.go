@@ -13,7 +13,7 @@
 //   - A copy begins where the log is already durable, so what is durable is always a prefix of the log.
 //   - The copies of a segment are voided before it is cut or replaced, and before its log's name is used again.
 //   - After an unclean stop, a log that had no copies first syncs its own files, which may hold an unsynced truncation.
-//   - The journal counts only while its token exists, which every other program removes; see token.go.
+//   - No program that ignores the journal has changed the logs since, or else the node refuses to start; see guard.go.
 //   - A replay fills in missing and damaged bytes, and never changes an intact batch.
 //
 // # Files

@@ -38,7 +38,7 @@ type Options struct {
 	FS          vfs.FS
 	Dir         string
 	DirID       uuid.UUID
-	MetadataLog string // the folder of the node's metadata log; see token.go
+	MetadataLog string // the folder of the node's metadata log; see guard.go
 	Clock       clock.Clock
 	Rand        io.Reader
 	Logger      *slog.Logger
@@ -288,7 +288,10 @@ func (j *Journal) Remove() error {
 	for i := range 2 {
 		err = errors.Join(err, vfs.IgnoreMissing(j.o.FS.Remove(j.o.filePath(i))))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return j.o.FS.RemoveAll(j.o.guardPath())
 }
 
 // judgeSync keeps the error of a sync from passing for a full disk, because the bytes will not be written again.

@@ -26,6 +26,9 @@ func Open(o Options) (*Journal, Synced, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := o.checkCurrent(found); err != nil {
+		return nil, nil, err
+	}
 	synced, isWhole, err := replayFiles(&j.o, found)
 	if err == nil && !isWhole {
 		err = o.Incomplete() // first, because the next start will find an empty journal in good order
@@ -46,6 +49,8 @@ type foundFile struct {
 	header
 	valid bool
 }
+
+func (f foundFile) isLive() bool { return f.valid && f.generation != 0 }
 
 // findFiles returns the files that exist, the oldest first.
 func findFiles(o *Options) ([]foundFile, error) {
@@ -77,22 +82,11 @@ func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, er
 	if len(found) == 0 || len(found) == 1 && found[0].valid && found[0].generation == 0 {
 		return nil, false, nil
 	}
-	outdated, err := o.detectOtherProgram(o.findToken(found))
-	if err != nil {
-		return nil, false, err
-	}
-	if outdated {
-		if found[len(found)-1].generation != 0 {
-			o.Logger.Warn("discarding the journal, because another program has run on this node since",
-				"dir", o.Dir, "hint", "nothing is lost, unless that program was the first to start after a power cut")
-		}
-		return nil, false, nil
-	}
 	began := o.Clock.Now()
 	logs := replays{}
 	damaged := len(found) < 2 || slices.ContainsFunc(found, func(f foundFile) bool { return !f.valid })
 	for i, f := range found {
-		if !f.valid || f.generation == 0 {
+		if !f.isLive() {
 			continue
 		}
 		raw, err := vfs.ReadFile(o.FS, f.path)

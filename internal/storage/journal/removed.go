@@ -8,17 +8,27 @@ import (
 	"weir/internal/base/vfs"
 )
 
-// An operator who tidies a directory may remove the journal's files or its token. Writes to a removed file still
-// succeed, but no start would replay them.
+// An operator who tidies a directory may remove the journal's files, its token or its guard. Writes to a removed
+// file still succeed, but no start would replay them.
 
-// restoreToken stores the token again if it is gone. It runs beside the rounds, because that may be another disk.
-func (o *Options) restoreToken() error {
-	isGone, err := o.detectOtherProgram(o.ownToken())
-	if err != nil || !isGone {
-		return err
+// restoreGuards stores the token and the guard again if one is gone. It runs beside the rounds, because the token may
+// be on another disk.
+func (o *Options) restoreGuards() error {
+	for _, path := range []string{o.tokenPath(), o.guardPath()} {
+		there, err := vfs.Exists(o.FS, path)
+		if err != nil {
+			return err
+		}
+		if there {
+			continue
+		}
+		if err := o.storeGuards(); err != nil {
+			return err
+		}
+		o.Logger.Warn("creating a file of the journal again, which somebody has removed", "path", path)
+		return judgeSync(o.FS.SyncDir(o.Dir))
 	}
-	o.Logger.Warn("creating a file of the journal again, which somebody has removed", "path", o.tokenPath())
-	return o.storeToken()
+	return nil
 }
 
 // restore copies a file that has lost its name to a new one.

@@ -172,3 +172,15 @@ func (r *replay) fill(f vfs.File, pos int64, want []byte) error {
 	}
 	return err
 }
+
+// listSegments returns the base offsets of the segments in a folder, in order.
+func listSegments(fsys vfs.FS, folder string) ([]int64, error) {
+	files, err := fsys.ReadDir(folder)
+	var bases []int64
+	for _, f := range files {
+		if base, ok := segment.ParseLogName(f.Name()); ok {
+			bases = append(bases, base)
+		}
+	}
+	return bases, err
+}

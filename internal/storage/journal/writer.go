@@ -87,7 +87,7 @@ func (w *writer) create() error {
 	if w.active != nil {
 		return nil
 	}
-	if err := w.o.storeToken(); err != nil {
+	if err := w.o.storeGuards(); err != nil {
 		return err
 	}
 	var files [2]*file

@@ -19,24 +19,21 @@ import (
 	"weir/test/harness/testnode"
 )
 
-const discardedLine = "discarding the journal"
+const doubtLine = "cannot tell whether the journal"
 
-// program is one that does not know the journal.
+// program is another one that opens Weir's directories.
 type program struct {
 	system testnode.System
 	binary string
 }
 
-func forOtherPrograms(t *testing.T, test func(*testing.T, program)) {
-	t.Run("kafka", func(t *testing.T) { test(t, program{testnode.Apache, ""}) })
-	t.Run("release", func(t *testing.T) { test(t, program{testnode.Ours, released.Binary(t)}) })
-}
-
 func TestTakeoverAndReturn(t *testing.T) {
-	forOtherPrograms(t, func(t *testing.T, other program) {
-		t.Run("stopped", func(t *testing.T) { testTakeover(t, other, false) })
-		t.Run("killed", func(t *testing.T) { testTakeover(t, other, true) })
-	})
+	for name, killed := range map[string]bool{"stopped": false, "killed": true} {
+		t.Run("kafka/"+name, func(t *testing.T) { testTakeover(t, program{testnode.Apache, ""}, killed) })
+		t.Run("release/"+name, func(t *testing.T) {
+			testTakeover(t, program{testnode.Ours, released.Binary(t)}, killed)
+		})
+	}
 }
 
 func testTakeover(t *testing.T, other program, killed bool) {
@@ -60,10 +57,13 @@ func testTakeover(t *testing.T, other program, killed bool) {
 		n.Kill(t)
 	}
 
+	outdates := killed && other.system == testnode.Apache
+	if outdates {
+		r.removeAll(n, journal.GuardFolder)
+	}
 	r.runAs(other.system, other.binary)
-	r.expectTokens(n, 0)
-	if left := r.findFiles(n, journal.FilePrefix+"*"); killed != (len(left) > 0) {
-		t.Fatalf("the journal's files are %q", left)
+	if left := r.findFiles(n, journal.GuardFolder); !killed && len(left) > 0 {
+		t.Fatalf("a clean stop has left %q", left)
 	}
 	r.expectCommitted("recreated", "deleted 1", "deleted 2")
 	r.expectCommitted("compacted", "superseded 1", "superseded 2", "a")
@@ -81,16 +81,16 @@ func testTakeover(t *testing.T, other program, killed bool) {
 		}
 		return nil
 	})
-	if killed { // after a mere kill, a replay would add nothing to a log that has become shorter
+	if killed {
 		r.writeBack()
 		r.cutAllPower()
 	}
 
-	discarded := r.watchLog(n, discardedLine)
-	r.runAs(testnode.Ours, testnode.Binary(t))
-	if killed {
-		r.check(discarded())
+	if outdates {
+		r.expectRefusal(n, program{testnode.Ours, testnode.Binary(t)}, doubtLine)
+		r.removeAll(n, journal.FilePrefix+"*")
 	}
+	r.runAs(testnode.Ours, testnode.Binary(t))
 	r.write("plain", "4")
 	r.expectTokens(n, len(n.LogDirs))
 	r.cutAllPower() // the new journal counts again
@@ -102,84 +102,106 @@ func testTakeover(t *testing.T, other program, killed bool) {
 	r.expectOffset("plain", 3)
 }
 
-// TestOtherProgramTruncates leaves a journal with records that another program then removes from a follower.
-func TestOtherProgramTruncates(t *testing.T) {
-	forOtherPrograms(t, func(t *testing.T, other program) {
-		r := newRigOn(t, 3, loopfs.XFS)
-		first, second, third := r.cluster.Nodes[0], r.cluster.Nodes[1], r.cluster.Nodes[2]
-		r.start()
-		r.runProgram(testnode.Binary(t), "topics", "--bootstrap-server", third.Addr, "--create", "--topic", "t",
-			"--replica-assignment", "1:2", "--config", "min.insync.replicas=1",
-			"--config", "unclean.leader.election.enable=true")
-		r.awaitInSync(third, 1, 2)
-		r.write("t", "kept")
-		second.Stop(t)
-		r.write("t", "dropped 1", "dropped 2")
-		first.Kill(t)
-		if !r.holds(first, journal.FilePrefix+"*", "dropped 2") {
-			t.Fatal("the journal lacks the records")
-		}
-		second.Start(t)
-		r.awaitInSync(third, 2)
+// TestKafkaTruncates leaves a journal with records that Apache Kafka then removes from a follower.
+func TestKafkaTruncates(t *testing.T) {
+	r := newRigOn(t, 3, loopfs.XFS)
+	first, second, third := r.cluster.Nodes[0], r.cluster.Nodes[1], r.cluster.Nodes[2]
+	r.start()
+	r.runProgram(testnode.Binary(t), "topics", "--bootstrap-server", third.Addr, "--create", "--topic", "t",
+		"--replica-assignment", "1:2", "--config", "min.insync.replicas=1",
+		"--config", "unclean.leader.election.enable=true")
+	r.awaitInSync(third, 1, 2)
+	r.write("t", "kept")
+	second.Stop(t)
+	r.write("t", "dropped 1", "dropped 2")
+	first.Kill(t)
+	if !r.holds(first, journal.FilePrefix+"*", "dropped 2") {
+		t.Fatal("the journal lacks the records")
+	}
+	second.Start(t)
+	r.awaitInSync(third, 2)
 
-		first.Become(t, other.system)
-		first.SetBinary(other.binary)
-		first.Start(t)
-		r.awaitInSync(third, 1, 2)
-		r.expectTokens(first, 0)
-		r.writeBack()
-		r.cutAllPower()
+	r.removeAll(first, journal.GuardFolder)
+	first.Become(t, testnode.Apache)
+	first.Start(t)
+	r.awaitInSync(third, 1, 2)
+	r.writeBack()
+	r.cutAllPower()
 
-		first.Become(t, testnode.Ours)
-		first.SetBinary(testnode.Binary(t))
-		discarded := r.watchLog(first, discardedLine)
-		r.replayAlone(first)
-		r.check(discarded())
-		if r.holds(first, "t-0/*.log", "dropped") || !r.holds(first, "t-0/*.log", "kept") {
-			t.Fatal("the log is not as the other program has left it")
-		}
-		r.start()
-		r.write("t", "new")
-		r.expectCommitted("t", "kept", "new")
-	})
+	r.expectRefusal(first, program{testnode.Ours, testnode.Binary(t)}, doubtLine)
+	if r.holds(first, "t-0/*.log", "dropped") || !r.holds(first, "t-0/*.log", "kept") {
+		t.Fatal("the log is not as Apache Kafka has left it")
+	}
+	if !r.holds(first, journal.FilePrefix+"*", "dropped 2") {
+		t.Fatal("the journal was discarded")
+	}
+	r.removeAll(first, journal.FilePrefix+"*")
+	r.start()
+	r.write("t", "new")
+	r.expectCommitted("t", "kept", "new")
 }
 
-// The last release cannot replay the journal, so it must not take the flush mark as proof that its logs are complete.
-func TestReleaseDoubtsItsLogsAfterCut(t *testing.T) {
+// cutAfterWrite leaves a record only in the journal.
+func (r *rig) cutAfterWrite(n *testnode.Node, value string) {
+	r.Helper()
+	r.writeBack()
+	r.write("t", value)
+	r.cutAllPower()
+	if r.holds(n, "t-0/*.log", value) {
+		r.Fatal("the segment lost nothing; did another program call sync?")
+	}
+}
+
+// Apache Kafka removes the token before it meets the guard, just as an operator who tidies *.deleted does.
+func TestKafkaRefusesUntilWeirHasReplayed(t *testing.T) {
 	r := newRigOn(t, 1, loopfs.Ext4)
 	n := r.cluster.Nodes[0]
-	release := released.Binary(t)
-	hasClaimed := func() bool { return r.holds(n, "__cluster_metadata-0/*.log", "weir.flushed") }
 	r.start()
 	r.create(nil, "t")
 	r.write("t", "old")
-	r.awaitFlushMark(n)
-	r.writeBack()
-	r.write("t", "only in the journal")
-	r.cutAllPower()
-	r.runAs(testnode.Ours, release)
-	if hasClaimed() {
-		t.Fatal("the release has registered as a broker that has every record")
-	}
-	r.write("t", "next")
-	r.expectCommitted("t", "old", "next")
-
+	r.cutAfterWrite(n, "only in the journal")
+	r.expectRefusal(n, program{testnode.Apache, ""}, journal.GuardFolder)
+	r.expectTokens(n, 0)
 	r.runAs(testnode.Ours, testnode.Binary(t))
-	r.write("t", "new")
-	r.awaitFlushMark(n)
-	r.cutAllPower()
-	r.start()
-	if !hasClaimed() {
-		t.Fatal("Weir has not believed its own mark")
-	}
-	r.expectCommitted("t", "old", "next", "new")
+	r.runAs(testnode.Apache, "")
+	r.expectCommitted("t", "old", "only in the journal")
 }
 
-func (r *rig) awaitFlushMark(n *testnode.Node) {
-	testnode.Until(r, timeout, "the flush mark", func() error {
-		_, err := os.Stat(filepath.Join(n.LogDirs[0], ".weir-flushed"))
-		return err
-	})
+func TestReleasesReplayEachOthersJournals(t *testing.T) {
+	r := newRigOn(t, 1, loopfs.Ext4)
+	n := r.cluster.Nodes[0]
+	r.start()
+	r.create(nil, "t")
+	want := []string{"old"}
+	r.write("t", want...)
+	for i, binary := range []string{released.Binary(t), testnode.Binary(t), released.Binary(t)} {
+		want = append(want, fmt.Sprint("in segment ", i), fmt.Sprint("only in journal ", i))
+		r.write("t", want[len(want)-2]) // the first write after a crash may sync the segment itself
+		r.cutAfterWrite(n, want[len(want)-1])
+		r.runAs(testnode.Ours, binary)
+		r.expectCommitted("t", want...)
+	}
+}
+
+// expectRefusal starts a program on a node that is down, and waits until it has ended with a message.
+func (r *rig) expectRefusal(n *testnode.Node, p program, text string) {
+	r.Helper()
+	refused := r.watchLog(n, text)
+	n.Become(r, p.system)
+	n.SetBinary(p.binary)
+	n.Launch(r)
+	select {
+	case <-n.Gone():
+	case <-time.After(timeout):
+		r.Fatalf("node %d has not ended", n.ID)
+	}
+	r.check(refused())
+}
+
+func (r *rig) removeAll(n *testnode.Node, pattern string) {
+	for _, path := range r.findFiles(n, pattern) {
+		r.check(os.Remove(path))
+	}
 }
 
 // TestOfflineCommandsKeepTheJournal runs the commands that open a stopped node's files between a cut and the replay.
