@@ -1,26 +1,27 @@
 package sim
 
 import (
+	"io/fs"
 	"slices"
 	"strings"
+	"time"
 
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/metalog"
 )
 
-// With flushed writes, a partition recovers from a power cut while one of its brokers stays down.
+// With synced writes, any two of three nodes recover from power cuts by themselves, and lose nothing.
 
-// mayPassOver reports whether an unclean election may go ahead although a broker is eligible.
-func (c *checker) mayPassOver(t *truth, id int32) bool {
-	b, registered := c.meta.image.Broker(id)
-	if !c.w.set.flushes(t.topic) || t.wild || registered && b.Active() {
-		return false
-	}
-	c.w.count.Events.add("eligible replicas passed over after flushed writes")
-	return true
+// hasCrashedEligible reports whether a partition has an eligible replica whose broker has kept its place after a
+// crash. A log that continues that replica's may then be elected cleanly.
+func (c *checker) hasCrashedEligible(t *truth, p *image.Partition) bool {
+	return p.Leader < 0 && slices.ContainsFunc(slices.Concat(p.ISR, p.ELR), func(id int32) bool {
+		b, registered := c.meta.image.Broker(id)
+		return registered && b.FlushedTopics().Has(t.topic)
+	})
 }
 
 // checkAbsentRival fails if an election has lost committed records without waiting for a node that is down.
-// Only a rollback within one run of a broker can deceive it; docs/internals/guarantees.md lists that limit.
 func (c *checker) checkAbsentRival(t *truth, rival *node, kept int64) {
 	w := c.w
 	if !w.set.flushes(t.topic) || t.wild || len(t.losses) > 0 || w.count.Rollbacks > 0 {
@@ -39,24 +40,30 @@ func (w *World) loseMachine() {
 	if w.set.controllers() < voters {
 		return
 	}
-	// A controller forgets its witnesses when it is replaced, which lost and stalled messages can cause.
-	w.set.LossPercent, w.set.StallPercent = 0, 0
 	w.pass(w.between(3*requestMs, 4*requestMs)) // for a late request of the operator
 	w.awaitFullISRs()
-	if w.err != nil {
-		return
-	}
-	absent := w.anyNode()
 	parts := slices.DeleteFunc(slices.Clone(w.check.parts), func(t *truth) bool {
 		return t.wild || t.topic != safeTopic || len(t.newest.Replicas) < 3
 	})
+	if w.err != nil || len(parts) == 0 {
+		return
+	}
 	oldStrays := map[int32][]string{}
 	for _, n := range w.nodes {
-		n.kill(true)
 		oldStrays[n.id] = n.listStrays()
-		if n != absent {
-			n.restartIn(n.downtime())
-		}
+	}
+	if w.dice.IntN(2) == 0 {
+		w.failOverTwice(parts[w.dice.IntN(len(parts))])
+	}
+	absent := w.anyNode()
+	survivors := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == absent })
+	absent.losePower()
+	for _, n := range survivors {
+		n.losePower()
+		n.restartIn(n.downtime())
+	}
+	for range w.dice.IntN(4) {
+		w.interruptRecovery(survivors)
 	}
 	waits := func(t *truth) bool {
 		return len(t.newest.ISR) < 2 || slices.ContainsFunc(t.newest.ISR, func(id int32) bool {
@@ -64,11 +71,13 @@ func (w *World) loseMachine() {
 		})
 	}
 	// A broker whose recovery has set intact records aside cannot vouch for the committed ones.
-	isWitness := func(id int32) bool {
+	vouches := func(id int32) bool {
 		isNew := func(folder string) bool { return !slices.Contains(oldStrays[id], folder) }
-		return id != absent.id && !slices.ContainsFunc(w.node(id).listStrays(), isNew)
+		return !slices.ContainsFunc(w.node(id).listStrays(), isNew)
 	}
-	isOverdue := func(t *truth) bool { return waits(t) && slices.ContainsFunc(t.committers, isWitness) }
+	isOverdue := func(t *truth) bool {
+		return waits(t) && !slices.ContainsFunc(survivors, func(n *node) bool { return !vouches(n.id) })
+	}
 	isSettled := func() bool { return !slices.ContainsFunc(parts, isOverdue) }
 	if !w.await(isSettled, "flushed replicas wait for a lost machine") {
 		return
@@ -79,6 +88,90 @@ func (w *World) loseMachine() {
 		w.count.Events.add("lost machines brought back, because a recovery set records aside")
 	}
 	absent.restartIn(absent.downtime())
+	w.awaitFullISRs()
+	w.restoreSnapshot()
+}
+
+// losePower also reaches a node whose process has ended, and cancels a start that is planned.
+func (n *node) losePower() {
+	w := n.w
+	n.cancellations++
+	n.starting = false
+	if n.up {
+		n.kill(true)
+		return
+	}
+	w.check.notePowerCut(n)
+	n.mount(n.disk.Crash(w.random()))
+}
+
+// interruptRecovery ends some of the nodes again, at any point between their start and their return to the ISR.
+func (w *World) interruptRecovery(nodes []*node) {
+	w.pass(w.between(0, 3*sessionMs))
+	w.count.Events.add("recoveries interrupted by a stop or a power cut")
+	for _, n := range nodes {
+		switch w.dice.IntN(4) {
+		case 0:
+			n.shutDown()
+		case 1, 2:
+			n.losePower()
+			n.restartIn(n.downtime())
+		}
+	}
+}
+
+// failOverTwice tries to leave a committed record beside an uncommitted one of a later epoch, at the same offset. The
+// second leader lacks a record that the third has, and appends another. The third commits what it has inherited.
+func (w *World) failOverTwice(t *truth) {
+	const patience = 4 * sessionMs * time.Millisecond
+	runUntil := func(done func() bool) { w.run(w.clock.Now().Add(patience), done) }
+	endOf := func(n *node) int64 {
+		if log := n.logOf(t); log != nil {
+			return log.LogEnd()
+		}
+		return -1
+	}
+	others := slices.DeleteFunc(slices.Clone(t.newest.Replicas), func(id int32) bool { return id == t.newest.Leader })
+	first, second, third := w.node(t.newest.Leader), w.node(others[0]), w.node(others[1])
+	for _, pair := range [][2]*node{{second, first}, {third, second}, {first, second}} {
+		w.blocked[route{pair[0].id, pair[1].id, copyKind}] = true
+	}
+	defer clear(w.blocked)
+	w.run(w.clock.Now().Add(sessionMs*time.Millisecond/2), func() bool { return endOf(third) > endOf(second) })
+	inherited := endOf(second)
+	first.losePower()
+	first.restartIn(0)
+	runUntil(func() bool { return t.newest.Leader == second.id && endOf(second) > inherited })
+	w.pass(w.between(0, 10)) // for its sync
+	second.losePower()
+	w.stalled = third.id // no client reaches it
+	runUntil(func() bool { return t.newest.Leader == third.id && t.end() > inherited })
+	w.stalled = 0
+	if t.newest.Leader == third.id && t.end() > inherited {
+		w.count.Events.add("power cuts just after two failovers")
+	}
+}
+
+// restoreSnapshot cuts the power of all nodes, and rolls the logs of one back. Nothing on its disk shows that, so only
+// the comparison with the others can keep it from leading.
+func (w *World) restoreSnapshot() {
+	if w.err != nil || len(w.set.dataDirs()) > 0 || w.dice.IntN(2) == 0 {
+		return
+	}
+	restored := w.anyNode()
+	restored.backUp()
+	w.pass(w.between(50, 200))
+	for _, n := range w.nodes {
+		n.losePower()
+	}
+	isLost := func(e fs.DirEntry) bool { return !strings.Contains(e.Name(), "metadata") }
+	restored.remove(isLost)
+	w.must(copyTree(restored.disk, restored.backup, logDir, isLost))
+	w.must(restored.disk.SyncVolume(logDir))
+	w.count.Events.add("snapshots restored with their flush mark")
+	for _, n := range w.nodes {
+		n.restartIn(w.between(0, 15))
+	}
 	w.awaitFullISRs()
 }
 

@@ -49,7 +49,6 @@ type truth struct {
 	forgot     bool    // a leader did not know a producer, because all its batches were deleted
 	pruned     bool    // its coordinator deletes records
 	isrChanges int
-	committers []int32 // the last ISR that was large enough to commit
 
 	uncleanAt moment // of the last unclean election
 	losses    []loss
@@ -116,7 +115,6 @@ func newChecker(w *World) *checker {
 func (c *checker) follow(parts []part) {
 	for _, p := range parts {
 		t := &truth{part: p, leaders: map[int32]int32{}, sequences: map[int64]sequence{}, newest: c.meta.image.Partition(p.id), unclean: -1, cut: -1, views: make([]view, len(c.w.nodes))}
-		t.committers = t.newest.ISR
 		t.reached = make([]int64, len(c.w.nodes))
 		c.parts = append(c.parts, t)
 		c.byID[p.id] = t

@@ -75,16 +75,12 @@ func (n *node) damage() {
 	w.check.harmed[n.id] = true
 	n.logger.Info("- disk damaged", "rolled_back", rollBack, "partitions_only", partitionsOnly,
 		"metadata_lost", losesMetadata)
-	entries, err := n.disk.ReadDir(logDir)
-	w.must(err)
-	for _, e := range entries {
-		if lost(e) {
-			w.must(n.disk.RemoveAll(path.Join(logDir, e.Name())))
-		}
-	}
+	n.remove(lost)
 	if rollBack {
 		w.count.Rollbacks++
 		w.must(copyTree(n.disk, n.backup, logDir, lost))
+		// The manual asks for this, because no other replica may be there to show the rollback; see restoreSnapshot.
+		w.must(n.disk.RemoveAll(path.Join(logDir, ".weir-flushed")))
 	} else {
 		w.count.Wipes++
 	}
@@ -94,6 +90,17 @@ func (n *node) damage() {
 	}
 	w.must(n.disk.SyncVolume(logDir))
 	n.mount(n.disk.Crash(nil))
+}
+
+// remove deletes some entries of the stopped node's log directory.
+func (n *node) remove(lost func(fs.DirEntry) bool) {
+	entries, err := n.disk.ReadDir(logDir)
+	n.w.must(err)
+	for _, e := range entries {
+		if lost(e) {
+			n.w.must(n.disk.RemoveAll(path.Join(logDir, e.Name())))
+		}
+	}
 }
 
 func everything(fs.DirEntry) bool { return true }

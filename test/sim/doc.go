@@ -21,7 +21,7 @@
 //	  faults.go   crashes, power cuts, network faults, pauses, failing disks, wall clock steps
 //	  blackouts.go  power cuts of the whole cluster; disks.go: wiped and rolled-back disks
 //	  flushing.go   which topics flush every record
-//	  absentee.go   a machine that stays down after a power cut, with flushed writes
+//	  absentee.go   repeated power cuts, also just after failovers, with a machine that stays down or is restored
 //	  voters.go   a single node, or voters that are added, removed or emptied
 //	  deletions.go  DeleteRecords at any offset
 //	  stall.go    coordinators deposed in the middle of a step

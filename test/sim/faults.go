@@ -294,7 +294,12 @@ func (n *node) compareLost() {
 
 func (n *node) restartIn(d time.Duration) {
 	n.starting = true
-	n.w.after(d, n.start)
+	planned := n.cancellations
+	n.w.after(d, func() {
+		if n.cancellations == planned {
+			n.start()
+		}
+	})
 }
 
 // leave follows the exit of a process that was asked to stop.

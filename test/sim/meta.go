@@ -202,9 +202,6 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 		"last", p.LastKnownELR, "partition_epoch", p.PartitionEpoch, "recovering", p.Recovering)
 	was := t.newest
 	t.newest = p
-	if len(p.ISR) >= c.w.set.MinISR {
-		t.committers = p.ISR
-	}
 	c.w.checkDrainedISR(t)
 	if !slices.Equal(was.ISR, p.ISR) {
 		t.isrChanges++
@@ -232,6 +229,7 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	stays := func(id int32) bool { return slices.Contains(p.ISR, id) }
 	eligible := slices.Contains(was.ELR, p.Leader) && !slices.ContainsFunc(was.ISR, stays)
 	eligible = eligible || completes && slices.Contains(was.Removing, was.Leader)
+	eligible = eligible || p.Recovering == was.Recovering && c.hasCrashedEligible(t, was) // begins checks its log
 	if p.Leader < 0 || p.Leader == was.Leader || slices.Contains(was.ISR, p.Leader) || eligible {
 		return
 	}
@@ -239,7 +237,6 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	others = slices.DeleteFunc(others, func(id int32) bool {
 		return slices.Contains(c.meta.arrived, id) || was.Directory(id) == uuid.DirLost // withdrawn; its log is compared with the winner's
 	})
-	others = slices.DeleteFunc(others, func(id int32) bool { return c.mayPassOver(t, id) })
 	distrusted := was.Leader < 0 && was.Recovering // the last member of the ISR has lost its directory
 	if !p.Recovering || !t.wild && len(others) > 0 && !distrusted {
 		c.w.fail("%s: at offset %d %d was elected, recovering %t, although ISR %v, ELR %v and last leader %v are others", t.name, at, p.Leader, p.Recovering, was.ISR, was.ELR, was.LastKnownELR)

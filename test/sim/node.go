@@ -67,10 +67,11 @@ type node struct {
 	cut                              bool               // the process is dead, although its step may go on: see intercept
 	cleaned                          checkpoint.Offsets // the highest checkpoints that its cleaners have ever set
 
-	up, starting bool
-	run          int // counts processes
-	pausedUntil  time.Time
-	wake         time.Time // when poll is planned next
+	up, starting  bool
+	cancellations int // of the planned starts
+	run           int // counts processes
+	pausedUntil   time.Time
+	wake          time.Time // when poll is planned next
 
 	unprobed bool // the last request for its log ends has had no response, or it could not follow the metadata
 	faulty   bool // its disk was made to fail
