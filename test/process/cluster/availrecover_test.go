@@ -20,8 +20,7 @@ import (
 
 // TestRecoveryIsToldOf is C10 on a disk that is so slow that recovery takes a while. The broker says how far it is and how long
 // it still takes. It is fenced, leads nothing, and the others go on, until it has the logs that others can lead; those that it
-// has alone are recovered after them, and are served as they come. The machine counts as one that was switched off: without its
-// hint of the session logs are recovered, not resumed.
+// has alone are recovered after them, and are served as they come.
 func TestRecoveryIsToldOf(t *testing.T) {
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
@@ -38,9 +37,6 @@ func TestRecoveryIsToldOf(t *testing.T) {
 	s.fill(t, "alone", others)
 	n.Kill(t)
 	l.AwaitProgress(t, testnode.Patience)
-	if err := os.Remove(filepath.Join(n.LogDirs[0], ".weir-session")); err != nil {
-		t.Fatal(err)
-	}
 	slow := func(alone string) { // the logs, not the metadata
 		n.Faults(t, "read "+n.LogDirs[0]+"/recovered-*/*.log 800ms", "read "+n.LogDirs[0]+"/alone-*/*.log "+alone)
 	}

@@ -70,6 +70,32 @@ func TestPowerCutLosesNothingAndWarnsOfNothingByDefault(t *testing.T) {
 	}
 }
 
+func TestTwoOfThreeRecoverThroughFurtherStops(t *testing.T) {
+	t.Parallel()
+	s := startDurableTrio(t)
+	cutPower(t, s.Nodes...)
+	survivors := s.Nodes[:2]
+	for _, n := range survivors { // each finds no quorum, and the operator stops it
+		since := mark(t, n)
+		n.Launch(t)
+		says(t, n, since, "loaded all logs")
+		n.Stop(t)
+	}
+	startTogether(t, survivors...)
+	cutPower(t, survivors...)
+	startTogether(t, survivors...)
+	for _, topic := range []string{"first", "empty", "__consumer_offsets"} {
+		s.awaitCopies(t, topic, 3, 2)
+	}
+	s.must(t, "first", "new")
+	if got := s.read(t, "first"); !slices.Equal(got, []string{"x", "new"}) {
+		t.Errorf("the topic holds %q", got)
+	}
+	if doubts := s.listDoubts(t); doubts != nil {
+		t.Errorf("the nodes warn: %q", doubts)
+	}
+}
+
 func TestOnlyAnUnflushedTopicWaitsAfterAPowerCut(t *testing.T) {
 	t.Parallel()
 	s := startDurableTrio(t)

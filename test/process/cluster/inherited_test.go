@@ -12,7 +12,7 @@ import (
 	"weir/test/harness/testnode"
 )
 
-func TestLogWhoseLeaderCommittedInheritedRecordsWins(t *testing.T) {
+func TestCommittedRecordOutranksALaterLeaderEpoch(t *testing.T) {
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours, testnode.Ours)
 	alone := kadm.AlterConfig{Name: "weir.acks.one.commit.enable", Value: new("false")}
@@ -37,15 +37,10 @@ func TestLogWhoseLeaderCommittedInheritedRecordsWins(t *testing.T) {
 	cutPower(t, second)
 
 	startTogether(t, first, third)
-	testnode.Until(t, testnode.Patience, "the leader has stored its commit", func() error {
-		if !bytes.Contains(readWhole(t, filepath.Join(first.LogDirs[0], ".weir-inventory")), []byte("CommitMarks")) {
-			return errors.New("the inventory has no mark")
-		}
-		return nil
-	})
 	s.expectValues(t, "t", "one", "inherited")
 	cutPower(t, first, third)
-	startTogether(t, first, second, third)
-	s.full(t, "t")
+	startTogether(t, first, second) // the machine that has led last is late
+	s.until(t, testnode.Patience, "t", "two are in sync", func(p kadm.PartitionDetail) bool { return len(p.ISR) == 2 })
+	s.back(t, 4, "t")
 	s.expectValues(t, "t", "one", "inherited")
 }

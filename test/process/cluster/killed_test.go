@@ -10,18 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/base/vfs"
 	"weir/test/harness/testnode"
 )
-
-func requireSessions(t *testing.T) {
-	t.Helper()
-	session, err := vfs.OS().Session(t.TempDir())
-	noError(t, err)
-	if session == "" {
-		t.Skip("telling a kill from a power cut takes Linux 6.8 and a local file system")
-	}
-}
 
 // killTogether ends the nodes so that none sees another die. The page cache survives.
 func killTogether(t *testing.T, nodes ...*testnode.Node) {
@@ -35,7 +25,6 @@ func killTogether(t *testing.T, nodes ...*testnode.Node) {
 }
 
 func TestKilledLastReplicaLeadsWithoutTheOthers(t *testing.T) {
-	requireSessions(t)
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours)
 	s.place(t, "t", [][]int32{{2, 3}})
@@ -51,7 +40,6 @@ func TestKilledLastReplicaLeadsWithoutTheOthers(t *testing.T) {
 }
 
 func TestKilledClusterServesWithTwoOfThree(t *testing.T) {
-	requireSessions(t)
 	t.Parallel()
 	s := startTrio(t, false)
 	s.place(t, "t", [][]int32{{3, 1, 2}}, "min.insync.replicas=2")
@@ -71,6 +59,9 @@ func TestKilledReplicaThatShrankDoesNotLead(t *testing.T) {
 		"segment cut": func(t *testing.T, n *testnode.Node, backup map[string][]byte) {
 			path := firstSegment(n, "t", 0)
 			noError(t, os.Truncate(path, int64(len(backup[path]))))
+			for _, journal := range filesOf(t, n, ".weir-journal-*") { // which would restore the record
+				noError(t, os.Remove(journal))
+			}
 		},
 		"backup copied over it": func(t *testing.T, _ *testnode.Node, backup map[string][]byte) {
 			for path, content := range backup {
@@ -84,7 +75,7 @@ func TestKilledReplicaThatShrankDoesNotLead(t *testing.T) {
 			s.place(t, "t", [][]int32{{2, 3}})
 			s.must(t, "t", "one")
 			n, backup := s.Node(2), map[string][]byte{}
-			for _, pattern := range []string{"t-0/*.log", ".weir-extents", "meta.properties"} {
+			for _, pattern := range []string{"t-0/*.log", ".weir-journal-*", ".weir-flushed", "*-checkpoint"} {
 				for _, path := range filesOf(t, n, pattern) {
 					backup[path] = readWhole(t, path)
 				}
@@ -93,20 +84,17 @@ func TestKilledReplicaThatShrankDoesNotLead(t *testing.T) {
 			s.Node(3).Stop(t)
 			n.Kill(t)
 			shrink(t, n, backup)
-			n.Start(t)
-			s.back(t, 3, "t")
+			startTogether(t, n, s.Node(3))
+			s.full(t, "t")
 			s.expectValues(t, "t", "one", "two")
-			// Node 3 cannot know whether node 2 acknowledged anything alone, and says so. Nothing else may warn.
-			logs := s.Node(1).LogText(t) + s.Node(3).LogText(t)
-			if strings.Count(logs, "may be lost") != 1 || !strings.Contains(logs, "no replica is known to be complete") {
-				t.Error("a recovery that compared every replica must warn only of the unverified tail")
+			if strings.Contains(s.Node(1).LogText(t), "unclean leader election") {
+				t.Error("the controller warns, although it has compared every replica")
 			}
 		})
 	}
 }
 
 func TestReplicaWithoutAMiddleSegmentDoesNotWinATie(t *testing.T) {
-	requireSessions(t)
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours)
 	s.place(t, "t", [][]int32{{2, 3}}, "segment.bytes=1048576")

@@ -119,7 +119,7 @@ func produceUntilPowerCut(t *testing.T, s *cast, topic string, partitions int32,
 	return slices.Concat(acked...)
 }
 
-// cutPower ends the nodes so that none sees another die, and removes the hints that a reboot invalidates.
+// cutPower ends the nodes so that none sees another die, and removes the hint that a reboot invalidates.
 func cutPower(t *testing.T, nodes ...*testnode.Node) {
 	t.Helper()
 	for _, n := range nodes {
@@ -127,9 +127,7 @@ func cutPower(t *testing.T, nodes ...*testnode.Node) {
 	}
 	for _, n := range nodes {
 		n.Kill(t)
-		for _, hint := range []string{".weir-session", ".weir-holders"} {
-			noError(t, os.RemoveAll(filepath.Join(n.LogDirs[0], hint)))
-		}
+		noError(t, os.RemoveAll(filepath.Join(n.LogDirs[0], ".weir-holders")))
 	}
 }
 
