@@ -15,7 +15,7 @@ import (
 )
 
 // maxJournaledTail is the most that a log copies to the journal at once. Beyond it, writing the bytes twice costs more
-// than a sync of the log's own file.
+// than a sync of the log's own file, even on a slow disk.
 const maxJournaledTail = 256 << 10
 
 // journalState is a log's side of its directory's journal.
@@ -29,6 +29,8 @@ type journalState struct {
 	entered, barred atomic.Bool
 	// written is view.written at the last sync of either kind.
 	written atomic.Int64
+	// claim is the journal.Claim that the next SyncApart settles.
+	claim atomic.Int32
 	// markerEnd is the log end after the last append with a transaction marker.
 	markerEnd atomic.Int64
 	// mayBeCut keeps the log out until it has synced its own files. A killed process may have left a truncation
@@ -43,7 +45,9 @@ func (l *Log) SyncRecords() error { return l.syncUpTo(l.LogEnd()) }
 
 func (l *Log) syncUpTo(end int64) error {
 	if j := l.ChooseJournal(); j != nil && l.flusher.durableEnd() < end {
-		j.Sync([]journal.Log{(*journaledLog)(l)})
+		if isInPlace := l.ClaimInPlace(false); !isInPlace {
+			j.Sync([]journal.Log{(*journaledLog)(l)})
+		}
 	}
 	return l.SyncApart(end)
 }
@@ -60,10 +64,24 @@ func (l *Log) syncInTurn() error {
 // ChooseJournal returns the journal that can sync the log's records together with those of other logs, or nil if the
 // log should use SyncApart. It does not touch the disk.
 func (l *Log) ChooseJournal() *journal.Journal {
-	if l.view.Load().written-l.journal.written.Load() > maxJournaledTail {
+	if l.measureTail() > maxJournaledTail {
 		return nil
 	}
 	return l.journal.Journal
+}
+
+// measureTail returns about how many bytes were appended since the last sync began.
+func (l *Log) measureTail() int64 { return l.view.Load().written - l.journal.written.Load() }
+
+// ClaimInPlace reports whether the log should use SyncApart although it has chosen a journal, because the disk can
+// afford to write its records only once. The caller says whether it has other logs for the same round.
+func (l *Log) ClaimInPlace(hasOthers bool) bool {
+	if l.journal.Journal == nil {
+		return true
+	}
+	claim := l.journal.ClaimInPlace((*journaledLog)(l), l.measureTail(), hasOthers)
+	l.journal.claim.Store(int32(claim))
+	return claim != journal.NoClaim
 }
 
 // SyncTogether syncs the records of logs for which ChooseJournal has returned j. It leaves out those that the journal
@@ -121,7 +139,11 @@ func (l *Log) SyncApart(end int64) error {
 	if err := l.journal.Err(); err != nil {
 		return l.journalError(err)
 	}
-	return l.journal.SyncApart(sync)
+	return l.journal.SyncApart(func() error {
+		claim, began := journal.Claim(l.journal.claim.Swap(0)), l.clock.Now()
+		defer func() { l.journal.Settle(claim, l.clock.Now().Sub(began)) }()
+		return sync()
+	})
 }
 
 func (l *Log) journalError(err error) error {

@@ -102,22 +102,22 @@ func (e *journaledEnv) checkpointJournal() error {
 
 func TestSmallAppendsAreDurableWithoutASyncOfTheLog(t *testing.T) {
 	e := newJournaledEnv(t, nil)
-	for range 3 { // more in all than one round takes
-		e.append(spec{size: maxJournaledTail / 2})
+	for range 6 { // more in all than one round takes
+		e.append(spec{size: maxJournaledTail / 5})
 	}
 	e.appendUnsynced(spec{})
 	check(t, e.log.Roll())
 	e.appendUnsynced(spec{})
 	check(t, e.log.Roll())
 	check(t, e.log.SyncRecords())
-	if e.ownSyncs.Load() > 0 || e.log.CommitLimit() != 5 || e.log.RecoveryPoint() > 0 {
+	if e.ownSyncs.Load() > 0 || e.log.CommitLimit() != 8 || e.log.RecoveryPoint() > 0 {
 		t.Errorf("%d syncs, commit limit %d, recovery point %d", e.ownSyncs.Load(), e.log.CommitLimit(),
 			e.log.RecoveryPoint())
 	}
 	e.faults.Set(errfs.Rule{Before: func() { t.Error("durable records are synced again") }})
-	check(t, errors.Join(e.log.SyncRecords(), e.log.SyncApart(5)))
+	check(t, errors.Join(e.log.SyncRecords(), e.log.SyncApart(8)))
 	e.faults.Set()
-	e.wantAfterPowerCut(5)
+	e.wantAfterPowerCut(8)
 	if e.log.AwaitsFlush() || e.log.TopicID() != (uuid.UUID{1}) {
 		t.Errorf("the replayed log has the commit limit %d and the id %v", e.log.CommitLimit(), e.log.TopicID())
 	}
@@ -125,6 +125,21 @@ func TestSmallAppendsAreDurableWithoutASyncOfTheLog(t *testing.T) {
 	if !e.offer() {
 		t.Error("a replayed log stays out of the journal")
 	}
+}
+
+func TestLargeAppendsAmongSmallOnesAreWrittenOnce(t *testing.T) {
+	e := newJournaledEnv(t, nil)
+	for range 10 {
+		e.append(spec{})
+		e.append(spec{size: 130_000})
+	}
+	e.append(spec{})
+	file, err := vfs.ReadFile(e.disk, "/data/"+journal.FilePrefix+"0")
+	check(t, err)
+	if e.ownSyncs.Load() != 10 || len(file) > 130_000 {
+		t.Errorf("the log was synced %d times, and the journal has %d bytes", e.ownSyncs.Load(), len(file))
+	}
+	e.wantAfterPowerCut(21)
 }
 
 func TestRoundVouchesOnlyForWhatIsSyncedOrCopied(t *testing.T) {

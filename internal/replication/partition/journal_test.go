@@ -3,6 +3,7 @@ package partition
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -145,4 +146,39 @@ func TestCheckpointDelaysNoWriteOfItsOwnLog(t *testing.T) {
 			t.Errorf("during %d syncs of the log, it is committed up to %d", d.ownSyncs.Load(), r.Log().HighWatermark())
 		}
 	})
+}
+
+func TestLargeWritesSyncInPlaceUntilTheDiskProvesSlow(t *testing.T) {
+	const large = 130_000
+	for _, isFetched := range []bool{false, true} {
+		onJournaledDisk(t, func(d *journaledDisk) {
+			all := []*Replica{d.newLeader(), d.newLeader(), d.newLeader()}
+			writeAll := func() {
+				for i, size := range []int{large, large, 100} {
+					d.write(all[i], size, isFetched)
+				}
+				if isFetched {
+					go SyncAll(d.clock, all)
+					synctest.Wait()
+				}
+			}
+			want := func(rounds, ownSyncs int32) {
+				d.Helper()
+				if d.rounds.Load() != rounds || d.ownSyncs.Load() != ownSyncs || isWaiting(all[2]) {
+					d.Fatalf("%d rounds and %d syncs of logs have begun", d.rounds.Load(), d.ownSyncs.Load())
+				}
+			}
+			writeAll()
+			want(1, 2)
+			d.finishSyncs(2)
+			writeAll()
+			want(2, 4)
+			d.clock.Advance(time.Second)
+			d.finishSyncs(2)
+			writeAll()
+			if d.ownSyncs.Load() != 4 || slices.ContainsFunc(all, isWaiting) {
+				d.Errorf("%d syncs of logs have begun, two of which were slow", d.ownSyncs.Load())
+			}
+		})
+	}
 }

@@ -111,10 +111,31 @@ func findQueue[K comparable, Q any](queues *map[K]*Q, key K) *Q {
 
 func (s *Syncer) runTogether(q *syncQueue, j *journal.Journal) {
 	for replicas := s.takeAll(q, nil); len(replicas) > 0; replicas = s.takeAll(q, nil) {
-		for _, r := range s.offer(j, replicas, journal.FirstTry) {
+		sharing, inPlace := claimInPlace(replicas)
+		for _, r := range inPlace {
+			s.enqueueApart(r)
+		}
+		if len(sharing) == 0 {
+			continue
+		}
+		for _, r := range s.offer(j, sharing, journal.FirstTry) {
 			s.enqueuePostponed(r, j)
 		}
 	}
+}
+
+// claimInPlace divides the replicas that would share a round into those that do, and those that sync their own files.
+// It reuses the slice.
+func claimInPlace(replicas []*Replica) (sharing, inPlace []*Replica) {
+	sharing = replicas[:0]
+	for _, r := range replicas {
+		if isInPlace := r.Log().ClaimInPlace(len(replicas) > 1); isInPlace {
+			inPlace = append(inPlace, r)
+		} else {
+			sharing = append(sharing, r)
+		}
+	}
+	return sharing, inPlace
 }
 
 // runPostponed keeps the order of each topic's replicas, so that none waits for ever.
@@ -200,6 +221,11 @@ func SyncAll(c clock.Clock, replicas []*Replica) {
 			groups[i].replicas = append(groups[i].replicas, r)
 		}
 	}
+	for i, g := range groups {
+		sharing, inPlace := claimInPlace(g.replicas)
+		groups[i].replicas, apart = sharing, append(apart, inPlace...)
+	}
+	groups = slices.DeleteFunc(groups, func(g group) bool { return len(g.replicas) == 0 })
 	clock.All(c, len(groups)+len(apart), maxSyncs, func(i int) {
 		if i >= len(groups) {
 			apart[i-len(groups)].syncApart()

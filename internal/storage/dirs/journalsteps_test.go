@@ -244,11 +244,19 @@ func (s *simulation) syncTogether(parts []*modelPartition) {
 	for _, d := range s.set.Dirs() {
 		var logs []*storage.Log
 		for _, p := range parts {
-			if p.log != nil && p.log.ChooseJournal() == d.journal.Load() {
+			if p.log == nil || p.log.ChooseJournal() != d.journal.Load() {
+				continue
+			}
+			if isInPlace := p.log.ClaimInPlace(len(parts) > 1); isInPlace {
+				s.note("in place", p.name)
+			} else {
 				logs = append(logs, p.log)
 			}
 		}
-		storage.SyncTogether(d.journal.Load(), logs, journal.FirstTry)
+		turn := pick(s.dice, journal.FirstTry, journal.Retry)
+		if postponed := storage.SyncTogether(d.journal.Load(), logs, turn); slices.Contains(postponed, true) {
+			s.note("postponed")
+		}
 	}
 }
 

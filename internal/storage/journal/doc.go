@@ -4,9 +4,9 @@
 // journal, and syncs only that. A checkpoint later syncs the logs themselves, and releases their copies. After an
 // unclean stop, Open writes the copies back to where they belong, before any log is recovered.
 //
-// The journal may decline any log: one with much to sync, or all of them when it is full. Such a log syncs its own
-// files, so a bulk load is written once. Thousands of logs cannot afford that. So if they fill the journal faster than
-// a checkpoint empties it, the heaviest topics wait before it is full; see pacing.go.
+// A log with much to sync syncs its own files, so that it is written once; see inplace.go. So does any log that the
+// journal declines, as it does when it is full. Thousands of logs cannot afford that. So if they fill the journal
+// faster than a checkpoint empties it, the heaviest topics wait before it is full; see pacing.go.
 //
 // # What keeps a replay right
 //

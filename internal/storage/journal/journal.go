@@ -55,9 +55,10 @@ type Options struct {
 
 // Pace fits checkpoints into the short runs of a simulation. A broker uses the zero value.
 type Pace struct {
-	Bytes    int64         // a checkpoint begins when a file holds this much
-	Age      time.Duration // or something this old
-	ManyLogs int64         // a checkpoint of this many logs sets the pace of the rounds
+	Bytes     int64         // a checkpoint begins when a file holds this much
+	Age       time.Duration // or something this old
+	ManyLogs  int64         // a checkpoint of this many logs sets the pace of the rounds
+	LargeTail int64         // from this size a tail may be synced in place
 }
 
 func (o *Options) filePath(i int) string { return filepath.Join(o.Dir, fmt.Sprint(FilePrefix, i)) }
@@ -97,6 +98,7 @@ type Journal struct {
 	filled   chan struct{} // wakes the checkpoints
 	pressed  atomic.Bool   // the active file has filled up during a checkpoint
 	pacing   pacing
+	inPlace  inPlace
 
 	waits, waited atomic.Int64 // see Waits
 
