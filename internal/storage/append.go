@@ -187,6 +187,7 @@ func (l *Log) writeLocked(in *incoming) error {
 		l.noteBoundaryLocked(in.bytes)
 	}
 	l.epochs.noteBatches(in.bytes, v.logEnd)
+	l.noteMarkers(in.bytes, in.last+1)
 	v.logEnd = in.last + 1
 	v.activeEnd = seg.Size()
 	v.written += int64(len(in.bytes))
