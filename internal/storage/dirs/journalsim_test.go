@@ -120,7 +120,7 @@ func newSimulation(t *testing.T, seed uint64, counts map[string]int) *simulation
 	s.config.FlushMessages, s.config.IndexIntervalBytes = 1, 512
 	s.config.SegmentBytes = pick[int32](s.dice, 600, 3000, 1<<20)
 	s.pace = journal.Pace{Bytes: pick[int64](s.dice, 1<<10, 2<<10, 4<<10, 64<<10), Age: checkpointAge}
-	s.pace.ManyLogs, s.pace.LargeTail = pick[int64](s.dice, 0, 1), pick[int64](s.dice, 0, 300)
+	s.pace.ManyLogs, s.pace.LargeTail = 1, pick[int64](s.dice, 0, 0, 300)
 	s.longPause = pick(s.dice, time.Second, checkpointAge/2)
 	for i := range 1 + s.dice.IntN(4) {
 		s.parts = append(s.parts, &modelPartition{name: tp("t", int32(i))})

@@ -299,8 +299,13 @@ func (s *simulation) overlap(syncing string) {
 	case !p.moved && s.oneIn(4):
 		s.truncateLog(p)
 	default:
-		s.appendTo(p, true)
-		s.syncTogether(s.listLive())
+		for range pick(s.dice, 1, 6) { // so many can get ahead of the checkpoint
+			s.appendTo(p, true)
+			s.syncTogether(s.listLive())
+			if s.isBroken() {
+				break
+			}
+		}
 	}
 	s.observe()
 }
