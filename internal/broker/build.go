@@ -206,7 +206,7 @@ func (b *Broker) openLifecycle() {
 	b.lifecycle = lifecycle.New(adjust(b, lifecycle.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Incarnation: incarnation, Before: b.dirs.TakeOver(incarnation),
 		Endpoints: reachable(n.Advertised, b.clients), Rack: n.Rack,
-		Features: b.listRegisteredFeatures,
+		Features: func() []image.FeatureRange { return append(b.listRegisteredFeatures(), b.listFileFeatures()...) },
 		Dirs:     ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.findPreviousEpoch,
 		CheckJoin: b.checkRestorePlan,
 		Ports:     b.clients, AwaitsRecovery: b.awaitsRecovery,

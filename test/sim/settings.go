@@ -228,4 +228,4 @@ const (
 )
 
 // smallestBatch must hold a broker's registration with all of its features.
-const smallestBatch = 500
+const smallestBatch = 530

@@ -102,6 +102,8 @@ func listConfigs() Section {
 			{"0.7", quotePrefix(MovePrefix), "the throttles that `weir move` has set", ""},
 			{"0.9", quotePrefix(GrowingPrefix) + fmt.Sprintf(" of broker %d", GrowingBroker),
 				"nobody has chosen the replication factor of the topic with this id, so it gains replicas", ""},
+			{"0.10", quote(SettledMinISR) + fmt.Sprintf(" of broker %d", GrowingBroker),
+				"a `min.insync.replicas` of 1 for the cluster is a choice, and not an old default", ""},
 		},
 	}
 }
@@ -133,6 +135,7 @@ func listFeatures() Section {
 			{"0.6", quote(FeatureGroupACLs), "applies ACLs for groups", ""},
 			{"0.7", quote(FeatureDrain), "obeys drains", ""},
 			{"0.9", quote(FeatureValidation), "checks the schemas that topics require", ""},
+			{"0.10", quote(FeatureUnsetMinimum), "its file does not set `min.insync.replicas`", ""},
 			{"0.8", quote(FeaturePartitionMemory),
 				"the level is its [limit for topics](../reference/resource-limits.md#partitions), in MiB", ""},
 		},

@@ -67,6 +67,7 @@ const (
 	DrainPrefix        = "weir.drain."
 	RejoiningPrefix    = "weir.rejoining."
 	GrowingPrefix      = "weir.growing."
+	SettledMinISR      = "weir.minimum.settled"
 
 	ProtectedTopicPrefix  = "weir.protection.topic."
 	ProtectedNamesPrefix  = "weir.protection.prefix."
@@ -90,7 +91,7 @@ const (
 	RehearsalOriginPrefix = "rehearsal-"    // in the value of AdoptedExport
 	BackupSourcePrefix    = "backup-point-" // in the cluster id of a link's source
 	WitnessedLossSuffix   = ":witnessed"    // ends a loss; earlier releases ignore it
-	GrowingBroker         = -999            // the keys with GrowingPrefix belong to this broker id
+	GrowingBroker         = -999            // SettledMinISR and the keys with GrowingPrefix belong to this broker id
 	BuiltInMinISR         = "02"            // as min.insync.replicas: 2, which nobody has chosen
 	LoweredMinISR         = "01"            // as a topic's min.insync.replicas: 1, while it has under three replicas
 )
@@ -106,6 +107,7 @@ const (
 	FeatureValidation  = "weir.validating"
 
 	FeaturePartitionMemory = "weir.partition.mib"
+	FeatureUnsetMinimum    = "weir.minimum.unset"
 	FeatureFlushedPrefix   = "weir.flushed."
 )
 

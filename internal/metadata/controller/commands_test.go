@@ -74,6 +74,10 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 			x := kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max}
 			r.Features = append(r.Features, x)
 		}
+		if f := UnsetMinimumFeature(); a.has("unset-minimum") {
+			x := kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max}
+			r.Features = append(r.Features, x)
+		}
 		flushed := topicset.Parse(a.str("flushed-topics", ""))
 		if a.has("flushed") {
 			flushed = topicset.AllExcept()

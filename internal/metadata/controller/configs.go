@@ -221,7 +221,7 @@ func (c *Core) alterKnown(s Step, res image.Resource, ops []configOp, dropped []
 	if err != nil {
 		return nil, err
 	}
-	return recs, nil
+	return markChosenMinimum(s.Image, recs), nil
 }
 
 // alterResource turns operations and dropped keys into records, after checking what the resource would look like.

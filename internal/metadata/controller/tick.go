@@ -41,7 +41,8 @@ func (c *Core) Tick(s Step) Result {
 		}
 		res.Records = replay(d, res.Records, moved)
 	}
-	if c.raises() && due(&c.soft.nextRaiseMs, raiseIntervalMs, s.NowMs) {
+	if (c.raises() || c.mayReplaceMinimum()) && due(&c.soft.nextRaiseMs, raiseIntervalMs, s.NowMs) {
+		c.tendMinimum(s, d, &res)
 		recs, notes := c.raise(s, d.Image())
 		res.Records, res.Notes = replay(d, res.Records, recs), append(res.Notes, notes...)
 	}
@@ -82,7 +83,7 @@ func (c *Core) NextTick() int64 {
 			next = min(next, duty.at)
 		}
 	}
-	if c.raises() {
+	if c.raises() || c.mayReplaceMinimum() {
 		next = min(next, c.soft.nextRaiseMs)
 	}
 	for _, dueMs := range c.soft.recheckMs {

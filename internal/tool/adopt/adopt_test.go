@@ -171,7 +171,7 @@ func TestDifferentDefaultsAreNamed(t *testing.T) {
 		title   = "advice: Weir behaves differently by default: "
 		factor  = title + "a new topic gets three replicas"
 		acks    = title + "acks=1 waits for the commit"
-		minimum = title + "a new cluster has min.insync.replicas=2, but this one keeps 1"
+		minimum = title + "a new cluster has min.insync.replicas=2, but this one has 1"
 		flushes = title + "a write is acknowledged only once it is on disk"
 		offsets = title + "a group's offsets do not expire"
 		arrival = title + "retention counts from a record's arrival"

@@ -43,11 +43,12 @@ func (r *Report) checkDefaults(n Node) {
 		"%s=read_uncommitted on a group restores Kafka's behaviour", config.KeyShareIsolation)
 }
 
-// checkMinimum reports that an existing cluster keeps a minimum that a new one would not get.
+// checkMinimum reports that an existing cluster has a minimum that a new one would not get.
 func (r *Report) checkMinimum(n Node, effective *config.Effective) {
 	if n.Config.Broker && effective.Int(keyMinISR) == 1 {
-		r.add(Advice, titleDefaults, "a new cluster has %s=2, but this one keeps 1, so one lost disk can lose "+
-			"acknowledged records; weir doctor prints the command that raises it", keyMinISR)
+		r.add(Advice, titleDefaults, "a new cluster has %s=2, but this one has 1, so one lost disk can lose "+
+			"acknowledged records; unless a file sets it, a stored 1 becomes 2 once all nodes run this release",
+			keyMinISR)
 	}
 }
 
