@@ -19,7 +19,7 @@ const (
 // from Apache Kafka state many defaults, and would turn the feature off unnoticed.
 var automaticKeys = []string{
 	"broker.session.timeout.ms", "broker.heartbeat.interval.ms", "controller.quorum.fetch.timeout.ms", "replica.lag.time.max.ms",
-	"weir.disk.timeout.ms", "socket.send.buffer.bytes", "socket.receive.buffer.bytes",
+	"weir.disk.timeout.ms",
 	keyFetchers, "replica.fetch.max.bytes", "replica.fetch.response.max.bytes",
 	keyCleaners, "log.cleaner.dedupe.buffer.size", "log.cleaner.io.buffer.size",
 	"offsets.topic.replication.factor", "transaction.state.log.replication.factor", "share.coordinator.state.topic.replication.factor",

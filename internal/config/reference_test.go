@@ -66,8 +66,6 @@ type unwrittenDefault struct{ key, unset, set string }
 
 func unwrittenDefaults() []unwrittenDefault {
 	const (
-		kernel  = "The kernel sizes the buffer."
-		fixed   = "The buffer has this size."
 		grows   = "The topic is created with one replica for each live broker, at most three unless ~weir.min.insync.racks~ needs more, and grows as brokers join."
 		exactly = "The topic is created with exactly this factor, so it cannot be created while there are fewer brokers."
 		decides = "The active controller's value applies to topics that this broker creates automatically."
@@ -83,8 +81,6 @@ func unwrittenDefaults() []unwrittenDefault {
 		{"controller.quorum.fetch.timeout.ms", "A silent quorum leader is replaced early.", "This node waits the full time for a silent quorum leader."},
 		{"replica.lag.time.max.ms", "A follower that stops fetching leaves the ISR early.", "Only this timeout removes followers, and a leader that is cut off from them keeps its partitions. A cut between sites pauses writes for this long."},
 		{"weir.disk.timeout.ms", "~weir.fast.failure.detection.enable=false~ also turns off the detection of hung disks.", "Hung disks are always detected."},
-		{"socket.send.buffer.bytes", kernel, fixed},
-		{"socket.receive.buffer.bytes", kernel, fixed},
 		{
 			"num.replica.fetchers",
 			"The number of fetchers [follows the cores](resource-limits.md#large-machines) and the link.",

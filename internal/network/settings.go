@@ -18,9 +18,19 @@ func BudgetOf(s *config.Static) int64 {
 func (o Options) WithSettings(c *config.Effective) Options {
 	o.Limits, o.IdleTimeout = limitsOf(c), c.Millis("connections.max.idle.ms")
 	o.MaxRequestBytes, o.QueuedMaxBytes = c.Int("socket.request.max.bytes"), c.Long("queued.max.request.bytes")
-	// 0 leaves a buffer to the kernel. Kafka's default of 100 KiB would turn its tuning off, which slows distant clients.
-	o.SendBuffer, o.ReceiveBuffer = int(c.FixedOr("socket.send.buffer.bytes", 0)), int(c.FixedOr("socket.receive.buffer.bytes", 0))
+	o.SendBuffer = chooseBuffer(c.Int("socket.send.buffer.bytes"))
+	o.ReceiveBuffer = chooseBuffer(c.Int("socket.receive.buffer.bytes"))
 	return o
+}
+
+// chooseBuffer leaves a buffer to the kernel if it has Kafka's default size, which Kafka's sample file also states. A
+// fixed size turns the kernel's tuning off, and this one would hold a client at 100 ms to about 2 MB/s.
+func chooseBuffer(configured int32) int {
+	const kafkaDefault = 100 << 10
+	if configured == kafkaDefault {
+		return 0
+	}
+	return int(configured)
 }
 
 // WithSettings returns l with the configured limits of its connections.
