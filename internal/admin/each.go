@@ -40,3 +40,18 @@ func RunEach[T any](items []T, run func(T) error) error {
 	_, err := CallEach(items, func(item T) (struct{}, error) { return struct{}{}, run(item) })
 	return err
 }
+
+// TryEach is CallEach that makes every call, and returns the error of each.
+func TryEach[T, R any](items []T, call func(T) (R, error)) ([]R, []error) {
+	results, errs := make([]R, len(items)), make([]error, len(items))
+	var calls errgroup.Group
+	calls.SetLimit(callsAtOnce)
+	for i, item := range items {
+		calls.Go(func() error {
+			results[i], errs[i] = call(item)
+			return nil
+		})
+	}
+	_ = calls.Wait() // no function above fails
+	return results, errs
+}

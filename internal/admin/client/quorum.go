@@ -30,7 +30,7 @@ func QuorumState(resp *kmsg.DescribeQuorumResponse) (kmsg.DescribeQuorumResponse
 func (c *Client) watchController(ctx context.Context, req kmsg.Request) func(kmsg.Response) bool {
 	done, before := alreadyDone(kmsg.Key(req.Key())), int32(0)
 	_, forGroup := req.(kmsg.GroupCoordinatorRequest)
-	if done != nil && !forGroup && !c.controllers && !onlyValidates(req) {
+	if done != nil && !forGroup && !c.controllers && !cannotFindItselfDone(req) {
 		before = c.readQuorumEpoch(ctx)
 	}
 	return func(resp kmsg.Response) bool {
@@ -38,12 +38,15 @@ func (c *Client) watchController(ctx context.Context, req kmsg.Request) func(kms
 	}
 }
 
-func onlyValidates(req kmsg.Request) bool {
+// cannotFindItselfDone reports whether a retry of this change gets the same response as its first attempt.
+func cannotFindItselfDone(req kmsg.Request) bool {
 	switch req := req.(type) {
 	case *kmsg.CreateTopicsRequest:
 		return req.ValidateOnly
 	case *kmsg.CreatePartitionsRequest:
 		return req.ValidateOnly
+	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		return len(req.Deletions) == 0
 	}
 	return false
 }

@@ -106,16 +106,19 @@ func (e *Engine) ReadModel(ctx context.Context) (*balance.Cluster, []int32, erro
 		return nil, nil, err
 	}
 	c := &balance.Cluster{Brokers: brokers, Partitions: sortPartitions(partitions), Drained: e.drained}
-	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
-	for _, id := range live {
+	asked := slices.DeleteFunc(slices.Clone(live), func(id int32) bool {
 		leads := slices.ContainsFunc(c.Partitions, func(p balance.Partition) bool { return p.Leader == id })
-		if e.isDrained(id) && !leads { // it may not respond, and the leaders know the sizes
-			continue
-		}
-		dirs[id], err = e.ReadDirs(ctx, id)
-		if err != nil {
-			return nil, nil, err
-		}
+		return e.isDrained(id) && !leads // it may not respond, and the leaders know the sizes
+	})
+	responses, err := admin.CallEach(asked, func(id int32) (*kmsg.DescribeLogDirsResponse, error) {
+		return e.ReadDirs(ctx, id)
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
+	for i, id := range asked {
+		dirs[id] = responses[i]
 	}
 	c.Measure(dirs)
 	return c, live, nil

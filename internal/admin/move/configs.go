@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/config"
 	"weir/internal/metadata/balance"
@@ -143,21 +144,48 @@ type configChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
 
 // apply makes edits that were computed from the given topic configs.
 func (e *Engine) apply(ctx context.Context, edits []moving.Edit, before configs) error {
-	var changes []configChange
-	for i, edit := range edits {
-		if !slices.ContainsFunc(changes, func(c configChange) bool { return c.Name == edit.Key }) {
-			changes = append(changes, toChange(edit, before[edit.Topic][edit.Key]))
-		}
-		if i+1 < len(edits) && resourceOf(edits[i+1]) == resourceOf(edit) {
-			continue
-		}
-		err := retry(ctx, func() error { return ignoreDeleted(e.c.Alter(ctx, resourceOf(edit), changes...)) })
+	for len(edits) > 0 {
+		var step []resourceChange
+		step, edits = takeStep(edits, before)
+		err := admin.RunEach(step, func(r resourceChange) error {
+			err := retry(ctx, func() error { return ignoreDeleted(e.c.Alter(ctx, r.resource, r.changes...)) })
+			if err != nil {
+				return fmt.Errorf("cannot change %s: %w", r.changes[len(r.changes)-1].Name, err)
+			}
+			return nil
+		})
 		if err != nil {
-			return fmt.Errorf("cannot change %s: %w", edit.Key, err)
+			return err
 		}
-		changes = nil
 	}
 	return nil
+}
+
+// resourceChange is one request.
+type resourceChange struct {
+	resource client.Resource
+	changes  []configChange
+}
+
+// takeStep returns the requests for the first edits that may overlap: those of different topics. Any other resource
+// has a step of its own, because the records of a throttle must be written before it, and removed after it.
+func takeStep(edits []moving.Edit, before configs) (step []resourceChange, rest []moving.Edit) {
+	taken := map[client.Resource]bool{}
+	for i, edit := range edits {
+		resource := resourceOf(edit)
+		if i == 0 || resource != resourceOf(edits[i-1]) {
+			if i > 0 && (edit.Topic == "" || edits[0].Topic == "" || taken[resource]) {
+				return step, edits[i:]
+			}
+			taken[resource] = true
+			step = append(step, resourceChange{resource: resource})
+		}
+		last := &step[len(step)-1]
+		if !slices.ContainsFunc(last.changes, func(c configChange) bool { return c.Name == edit.Key }) {
+			last.changes = append(last.changes, toChange(edit, before[edit.Topic][edit.Key]))
+		}
+	}
+	return step, nil
 }
 
 // commit is apply for the edits of a run. It also waits until they can be read back.

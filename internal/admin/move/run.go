@@ -152,10 +152,14 @@ func (e *Engine) begin(ctx context.Context, p Plan) error {
 	if err := e.reassign(ctx, p.Moves); err != nil {
 		return err
 	}
-	for _, m := range p.DirMoves {
+	err := admin.RunEach(p.DirMoves, func(m balance.DirMove) error {
 		if err := admin.MoveToDir(ctx, e.c, m.ID, m.Broker, m.To); err != nil {
 			return fmt.Errorf("cannot move %s to %s: %w", m.ID, m.To, err)
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	if p.Rate == 0 {
 		return nil
@@ -164,7 +168,7 @@ func (e *Engine) begin(ctx context.Context, p Plan) error {
 	if err := retry(ctx, func() error { return e.throttle(ctx, p) }); err != nil {
 		return err
 	}
-	_, err := e.tidy(ctx, nil) // see Ledger.Repair
+	_, err = e.tidy(ctx, nil) // see Ledger.Repair
 	return err
 }
 

@@ -26,7 +26,7 @@ type changer interface {
 	changeSchemas(context.Context, manifest.SchemaWork) error
 	configure(context.Context, manifest.Topic) error
 	unprotect(context.Context, manifest.Unprotection) error
-	grow(context.Context, manifest.Growth) error
+	grow(context.Context, []manifest.Growth) error
 	protect(context.Context, []policy.Protection) error
 	setQuota(context.Context, manifest.Quota) error
 	setPassword(context.Context, manifest.Password) error
@@ -40,21 +40,26 @@ func execute(ctx context.Context, e changer, plan *manifest.Plan) error {
 	if err := e.changeSchemas(ctx, plan.Schemas); err != nil {
 		return err
 	}
+	// The last user may be the caller, who cannot log in again after the change of its password.
+	own := max(0, slices.IndexFunc(plan.Passwords, func(p manifest.Password) bool {
+		return p.User.Name == plan.Passwords[len(plan.Passwords)-1].User.Name
+	}))
 	steps := slices.Concat(
 		overlapSteps(plan.Configure, e.configure),
-		listSteps(plan.Unprotect, e.unprotect),
+		overlapSteps(plan.Unprotect, e.unprotect),
 		overlapSteps(plan.ConfigureUnlocked, e.configure),
-		listSteps(plan.Grow, e.grow),
+		listSteps(slices.Collect(slices.Chunk(plan.Grow, topicsPerRequest)), e.grow),
 		listSteps(slices.Collect(slices.Chunk(plan.Protect, topicsPerRequest)), e.protect),
 		overlapSteps(plan.Quotas, e.setQuota),
-		listSteps(plan.Rotations, e.setPassword),
+		overlapSteps(plan.Rotations, e.setPassword),
 		listSteps(plan.AddACLs, e.addACLs),
 		listSteps(batchTopics(plan.Create), e.create),
 		listSteps(slices.Collect(slices.Chunk(plan.ProtectNew, topicsPerRequest)), e.protect),
-		listSteps(plan.Exempt, e.unprotect),
+		overlapSteps(plan.Exempt, e.unprotect),
 		listSteps(plan.FirstClusterACLs, e.addACLs),
 		listSteps(plan.RemoveACLs, e.removeACLs),
-		listSteps(plan.Passwords, e.setPassword),
+		overlapSteps(plan.Passwords[:own], e.setPassword),
+		listSteps(plan.Passwords[own:], e.setPassword),
 	)
 	for _, run := range steps {
 		if err := run(ctx); err != nil {
@@ -157,21 +162,33 @@ func (e executor) configure(ctx context.Context, t manifest.Topic) error {
 	return locateError(t, e.Client.Alter(ctx, client.TopicResource(t.Name), listEdits(t)...))
 }
 
-func (e executor) grow(ctx context.Context, g manifest.Growth) error {
-	added := topic.Growth{Topic: g.Name, From: g.From, To: g.Partitions}
-	added.FindGroups(ctx, e.Client, false)
-	e.ShowPreview(added.Preview)
-	// A later run cannot tell an interruption from a group that leaves partitions out on purpose.
-	for _, idle := range added.Idle {
-		e.Hint("if this run is interrupted after adding the partitions, run: %s", added.FormatSeek(idle.ID))
+func (e executor) grow(ctx context.Context, growths []manifest.Growth) error {
+	type planned struct {
+		declared manifest.Growth
+		added    *topic.Growth
 	}
-	if err := admin.AddPartitions(ctx, e.Client, g.Name, g.Partitions, false); err != nil {
-		return locateError(g.Topic, err)
+	plans, _ := admin.TryEach(growths, func(g manifest.Growth) (planned, error) {
+		added := &topic.Growth{Topic: g.Name, From: g.From, To: g.Partitions}
+		added.FindGroups(ctx, e.Client, false)
+		return planned{g, added}, nil
+	})
+	for _, p := range plans {
+		e.ShowPreview(p.added.Preview)
+		// A later run cannot tell an interruption from a group that leaves partitions out on purpose.
+		for _, idle := range p.added.Idle {
+			e.Hint("if this run is interrupted after adding the partitions, run: %s", p.added.FormatSeek(idle.ID))
+		}
 	}
-	for _, warning := range added.StartGroups(ctx, e.Client) {
+	warnings, errs := admin.TryEach(plans, func(p planned) ([]string, error) {
+		if err := admin.AddPartitions(ctx, e.Client, p.declared.Name, p.declared.Partitions, false); err != nil {
+			return nil, locateError(p.declared.Topic, err)
+		}
+		return p.added.StartGroups(ctx, e.Client), nil
+	})
+	for _, warning := range slices.Concat(warnings...) {
 		e.Errorf("Warning: %s", warning)
 	}
-	return nil
+	return cmp.Or(errs...)
 }
 
 func (e executor) protect(ctx context.Context, protections []policy.Protection) error {

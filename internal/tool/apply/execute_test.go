@@ -43,7 +43,9 @@ func (r *recorder) unprotect(_ context.Context, u manifest.Unprotection) error {
 	return r.note("unprotect", u.Topic)
 }
 
-func (r *recorder) grow(_ context.Context, g manifest.Growth) error { return r.note("grow", g.Name) }
+func (r *recorder) grow(_ context.Context, all []manifest.Growth) error {
+	return r.note("grow", all[0].Name)
+}
 
 func (r *recorder) protect(_ context.Context, all []policy.Protection) error {
 	return r.note("protect", all[0].Name)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/base/escape"
 	"weir/internal/base/rng"
@@ -124,12 +125,18 @@ func execute(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client) er
 
 func describe(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client, names []string) error {
 	t := cli.Table{Columns: []string{"name", "interval.ms", "match", "metrics"}}
-	for _, name := range names {
+	all, err := admin.CallEach(names, func(name string) (map[string]string, error) {
 		answers, err := c.Configs(ctx, false, client.Resource{Type: kmsg.ConfigResourceTypeClientMetrics, Name: name})
 		if err != nil {
-			return err
+			return nil, err
 		}
-		values := client.ValuesOf(answers[0])
+		return client.ValuesOf(answers[0]), nil
+	})
+	if err != nil {
+		return err
+	}
+	for i, name := range names {
+		values := all[i]
 		t.Add(name, values["interval.ms"], values["match"], values["metrics"])
 		if g.Output != "" {
 			continue

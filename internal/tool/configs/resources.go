@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
@@ -76,10 +77,15 @@ func (t *tool) describeResources(ctx context.Context) error {
 	if e.kind != "brokers" && e.kind != "broker-loggers" {
 		return cmp.Or(incomplete, t.describeTogether(ctx, e.kind, names))
 	}
-	for _, name := range names { // only a node knows its own
-		if err := t.describeResource(ctx, entity{e.kind, name, true}); err != nil {
-			return err
+	type described = []kmsg.DescribeConfigsResponseResource
+	answers, errs := admin.TryEach(names, func(name string) (described, error) { // only a node knows its own
+		return t.Configs(ctx, true, client.Resource{Type: resourceTypes[e.kind], Name: name})
+	})
+	for i, name := range names {
+		if errs[i] != nil {
+			return errs[i]
 		}
+		t.printResource(entity{e.kind, name, true}, answers[i][0].Configs)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
@@ -61,17 +62,15 @@ func readSettings(ctx context.Context, c *client.Client) ([]broker, error) {
 		return nil, errors.New("no broker is up")
 	}
 	slices.Sort(ids)
-	var brokers []broker
-	for _, id := range ids {
+	return admin.CallEach(ids, func(id int32) (broker, error) {
 		described, err := c.Configs(ctx, false, client.BrokerResource(id))
 		if err != nil {
 			f := &cli.Failure{Text: fmt.Sprintf("cannot read the settings of broker %d: %v", id, err), Cause: err, Code: 1}
 			if errors.As(err, new(client.NoResponseError)) {
 				f.Hint = "check that it runs, and give --bootstrap-server the address of a listener that bypasses the proxy"
 			}
-			return nil, f
+			return broker{}, f
 		}
-		brokers = append(brokers, broker{id, client.ValuesOf(described[0])})
-	}
-	return brokers, nil
+		return broker{id, client.ValuesOf(described[0])}, nil
+	})
 }

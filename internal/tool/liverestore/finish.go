@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/admin"
 	"weir/internal/backup"
 	"weir/internal/cli"
 	"weir/internal/mirror/survey"
@@ -73,14 +74,16 @@ func (s *session) startShareGroups(ctx context.Context, groups []backup.Group) (
 		return isStarting, nil
 	}
 	states, err = s.setPositions(ctx, groups)
+	var started []backup.Group
 	for _, g := range states {
 		if g.err != nil || len(g.missing) > 0 {
 			s.reportGroups([]groupState{g})
-			continue
+		} else {
+			started = append(started, g.Group)
 		}
-		if err := s.releaseStarts(ctx, g.Group); err != nil {
-			return false, err
-		}
+	}
+	if err := admin.RunEach(started, func(g backup.Group) error { return s.releaseStarts(ctx, g) }); err != nil {
+		return false, err
 	}
 	return isStarting, err
 }

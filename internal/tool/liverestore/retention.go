@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/backup/restoreplan"
@@ -43,18 +44,16 @@ func (s *session) restoreRetentions(ctx context.Context, held []heldTopic) error
 	if err := s.ConfirmIfWarned(ctx, "finish the restore"); err != nil {
 		return err
 	}
-	finished := 0
-	for _, r := range changes {
-		err := s.setRetention(ctx, r)
-		if err == nil {
-			finished++
-			err = s.releaseRecords(ctx, r.topic)
-		}
-		if err := s.noteRefusal("the retention of topic "+r.topic, err); err != nil {
-			return err
-		}
+	describe := func(r retention) string { return "the retention of topic " + r.topic }
+	finished, err := changeEach(s, changes, describe, func(r retention) error { return s.setRetention(ctx, r) })
+	if err != nil {
+		return err
 	}
-	s.Printf("Finished the restore of %s.\n", cli.Count(finished, "topic"))
+	_, err = changeEach(s, finished, describe, func(r retention) error { return s.releaseRecords(ctx, r.topic) })
+	if err != nil {
+		return err
+	}
+	s.Printf("Finished the restore of %s.\n", cli.Count(len(finished), "topic"))
 	return nil
 }
 
@@ -106,7 +105,11 @@ func (s *session) setRetention(ctx context.Context, r retention) error {
 func (s *session) previewRetentions(ctx context.Context, changes []retention) error {
 	var names []string
 	kept := group.Offsets{}
-	for _, r := range changes {
+	forecasts, err := admin.CallEach(changes, func(r retention) (forecast, error) { return s.predict(ctx, r) })
+	if err != nil {
+		return err
+	}
+	for i, r := range changes {
 		if r.tombstones {
 			s.Printf("The tombstones of topic %s expire again, also those that a group has not read.\n", r.topic)
 		}
@@ -120,14 +123,10 @@ func (s *session) previewRetentions(ctx context.Context, changes []retention) er
 		names = append(names, r.topic)
 		s.Printf("Topic %s gets retention.ms=%d and retention.bytes=%d.\n",
 			r.topic, r.limits.Age.Value, r.limits.Size.Value)
-		if err := s.client.CheckAlter(ctx, client.TopicResource(r.topic), r.edits...); err != nil {
+		if err := forecasts[i].refusal; err != nil {
 			s.Warnf("the cluster does not accept that now: %v", err)
 		}
-		offsets, err := s.findKept(ctx, r)
-		if err != nil {
-			return err
-		}
-		maps.Copy(kept, offsets)
+		maps.Copy(kept, forecasts[i].kept)
 	}
 	if len(names) == 0 {
 		return nil
@@ -140,6 +139,21 @@ func (s *session) previewRetentions(ctx context.Context, changes []retention) er
 		s.warnOfLoss(g, kept)
 	}
 	return nil
+}
+
+// forecast is what the change of a retention would do.
+type forecast struct {
+	refusal error
+	kept    group.Offsets
+}
+
+func (s *session) predict(ctx context.Context, r retention) (f forecast, err error) {
+	if len(r.edits) == 0 {
+		return f, nil
+	}
+	f.refusal = s.client.CheckAlter(ctx, client.TopicResource(r.topic), r.edits...)
+	f.kept, err = s.findKept(ctx, r)
+	return f, err
 }
 
 func (s *session) warnOfLoss(g *group.Status, kept group.Offsets) {

@@ -45,17 +45,24 @@ func (s *session) previewSettings(ctx context.Context) error {
 	return err
 }
 
-// noteRefusal keeps an error for the end if repeating the command would not help, and returns any other.
-func (s *session) noteRefusal(what string, err error) error {
-	if err == nil {
-		return nil
+// changeEach makes changes that do not rely on each other, many at once. It keeps an error for the end if repeating
+// the command would not help, and begins no change after any other.
+func changeEach[T any](s *session, items []T, describe func(T) string, change func(T) error) (made []T, _ error) {
+	refusals, err := admin.CallEach(items, func(item T) (error, error) {
+		err := change(item)
+		if err != nil && (!isRefusal(err) || client.IsUnauthorized(err)) {
+			return nil, fmt.Errorf("%s: %w", describe(item), err)
+		}
+		return err, nil
+	})
+	for i, refusal := range refusals {
+		if refusal == nil {
+			made = append(made, items[i])
+		} else {
+			s.refused = append(s.refused, fmt.Errorf("%s: %w", describe(items[i]), refusal))
+		}
 	}
-	err = fmt.Errorf("%s: %w", what, err)
-	if !isRefusal(err) || client.IsUnauthorized(err) {
-		return err
-	}
-	s.refused = append(s.refused, err)
-	return nil
+	return made, err
 }
 
 // restoreSettings adds last what could refuse the rest: protections after other settings, and ACLs after everything.
@@ -68,25 +75,69 @@ func (s *session) restoreSettings(ctx context.Context) error {
 			settings = append(settings, setting)
 		}
 	}
-	for _, setting := range slices.Concat(settings, protections) {
-		what := fmt.Sprintf("the setting %q of %q", setting.Key, cmp.Or(setting.Resource, "the cluster"))
-		if err := s.noteRefusal(what, s.addSetting(ctx, setting)); err != nil {
+	for _, some := range [][]backup.Setting{settings, protections} {
+		if err := s.addSettings(ctx, some); err != nil {
 			return err
 		}
 	}
-	for _, quota := range s.point.Quotas {
-		if err := s.noteRefusal("the quota of "+formatEntity(quota), s.addQuota(ctx, quota)); err != nil {
-			return err
-		}
+	describe := func(quota backup.Quota) string { return "the quota of " + formatEntity(quota) }
+	_, err := changeEach(s, s.point.Quotas, describe, func(quota backup.Quota) error { return s.addQuota(ctx, quota) })
+	if err != nil {
+		return err
 	}
 	return s.addACLs(ctx)
 }
 
-func (s *session) addSetting(ctx context.Context, setting backup.Setting) error {
-	resource := client.Resource{Type: kmsg.ConfigResourceType(setting.ResourceType), Name: setting.Resource}
+// addSettings takes the first setting of every resource at once, then the second, and so on. The settings of one
+// resource keep their order, because one may limit the next. Protections do not.
+func (s *session) addSettings(ctx context.Context, settings []backup.Setting) error {
+	type task struct {
+		backup.Setting
+		kept *string // another value that the cluster has
+	}
+	var rounds [][]*task
+	earlier := map[client.Resource]int{}
+	for _, setting := range settings {
+		round := earlier[locateSetting(setting)]
+		if !policy.IsKey(setting.Key) {
+			earlier[locateSetting(setting)]++
+		}
+		if round == len(rounds) {
+			rounds = append(rounds, nil)
+		}
+		rounds[round] = append(rounds[round], &task{Setting: setting})
+	}
+	describe := func(t *task) string {
+		return fmt.Sprintf("the setting %q of %q", t.Key, cmp.Or(t.Resource, "the cluster"))
+	}
+	for _, round := range rounds {
+		_, err := changeEach(s, round, describe, func(t *task) (err error) {
+			t.kept, err = s.addSetting(ctx, t.Setting)
+			return err
+		})
+		for _, t := range round {
+			if t.kept != nil {
+				s.Printf("The setting %q of %q stays %q; the point has %q.\n",
+					t.Key, cmp.Or(t.Resource, "the cluster"), *t.kept, t.Value)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func locateSetting(setting backup.Setting) client.Resource {
+	return client.Resource{Type: kmsg.ConfigResourceType(setting.ResourceType), Name: setting.Resource}
+}
+
+// addSetting leaves a setting alone that the cluster has, and returns its value if that is another.
+func (s *session) addSetting(ctx context.Context, setting backup.Setting) (kept *string, _ error) {
+	resource := locateSetting(setting)
 	described, err := s.client.Configs(ctx, false, resource)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	ownSource := map[kmsg.ConfigResourceType]kmsg.ConfigSource{
 		kmsg.ConfigResourceTypeBroker:        kmsg.ConfigSourceDynamicDefaultBrokerConfig,
@@ -98,12 +149,11 @@ func (s *session) addSetting(ctx context.Context, setting backup.Setting) error 
 			continue
 		}
 		if existing.Value != nil && *existing.Value != setting.Value {
-			s.Printf("The setting %q of %q stays %q; the point has %q.\n",
-				setting.Key, cmp.Or(setting.Resource, "the cluster"), *existing.Value, setting.Value)
+			return existing.Value, nil
 		}
-		return nil
+		return nil, nil
 	}
-	return s.client.Alter(ctx, resource, client.Set(setting.Key, setting.Value))
+	return nil, s.client.Alter(ctx, resource, client.Set(setting.Key, setting.Value))
 }
 
 func formatEntity(quota backup.Quota) string {

@@ -86,8 +86,10 @@ func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	}
 	r := report{Version: 1}
 	var received []int32
-	for _, id := range ids {
-		b, err := ask(ctx, c, id, cli.Items(g.Value("topic-list")))
+	topics := cli.Items(g.Value("topic-list"))
+	brokers, errs := admin.TryEach(ids, func(id int32) (broker, error) { return ask(ctx, c, id, topics) })
+	for i, id := range ids {
+		b, err := brokers[i], errs[i]
 		if err != nil && all && isFenced(ctx, c, id) {
 			e.Hint("broker %d is left out, because it has just gone down", id)
 			continue

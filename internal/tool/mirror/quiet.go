@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"weir/internal/admin"
@@ -47,11 +48,12 @@ func (s *session) checkQuiet(ctx context.Context, plan []cutover.Reversal) error
 // readEnds returns the high watermarks of the planned topics that still take writes.
 func (s *session) readEnds(ctx context.Context, plan []cutover.Reversal) (map[string]map[int32]admin.Offset, error) {
 	ends := map[string]map[int32]admin.Offset{}
-	for _, r := range plan {
-		if r.Begun {
-			continue
-		}
-		ends[r.Topic] = admin.LeaderOffsets(ctx, s.Client, s.listPartitions(r.Topic), admin.HighWatermark)
+	plan = slices.DeleteFunc(slices.Clone(plan), func(r cutover.Reversal) bool { return r.Begun })
+	read, _ := admin.TryEach(plan, func(r cutover.Reversal) (map[int32]admin.Offset, error) {
+		return admin.LeaderOffsets(ctx, s.Client, s.listPartitions(r.Topic), admin.HighWatermark), nil
+	})
+	for i, r := range plan {
+		ends[r.Topic] = read[i]
 		for id, end := range ends[r.Topic] {
 			if end.Err != nil {
 				return nil, fmt.Errorf("it is not known whether %s-%d is being written: %w", r.Topic, id, end.Err)

@@ -182,32 +182,35 @@ type tail struct {
 }
 
 // readTails returns what it can, and the first failure.
-func (s *session) readTails(ctx context.Context, plan []cutover.Reversal) (tails []tail, failure error) {
-	for _, r := range plan {
-		if r.Begun && r.Next.State != mirror.Truncating {
-			continue
+func (s *session) readTails(ctx context.Context, plan []cutover.Reversal) ([]tail, error) {
+	tails, failures := admin.TryEach(plan, func(r cutover.Reversal) ([]tail, error) { return s.readTailsOf(ctx, r) })
+	return slices.Concat(tails...), cmp.Or(failures...)
+}
+
+func (s *session) readTailsOf(ctx context.Context, r cutover.Reversal) (tails []tail, failure error) {
+	if r.Begun && r.Next.State != mirror.Truncating {
+		return nil, nil
+	}
+	partitions := s.listPartitions(r.Topic)
+	settings, err := setting.Read(ctx, s.Client, client.TopicResource(r.Topic))
+	has := func(key, word string) bool {
+		return slices.ContainsFunc(settings, func(x short.Setting) bool {
+			return x.Name == key && x.Value != nil && strings.Contains(strings.ToLower(*x.Value), word)
+		})
+	}
+	ends := admin.LeaderOffsets(ctx, s.Client, partitions, admin.HighWatermark)
+	var starts, localStarts map[int32]admin.Offset
+	if has(config.TieredKey, "true") {
+		starts = admin.LeaderOffsets(ctx, s.Client, partitions, admin.LogStart)
+		localStarts = admin.LeaderOffsets(ctx, s.Client, partitions, admin.LocalLogStart)
+	}
+	for i, cut := range r.Next.Starts {
+		id := int32(i)
+		if err := cmp.Or(err, ends[id].Err, starts[id].Err, localStarts[id].Err); err != nil && failure == nil && !r.Begun {
+			failure = fmt.Errorf("what %s-%d would drop is unknown: %w", r.Topic, i, err)
 		}
-		partitions := s.listPartitions(r.Topic)
-		settings, err := setting.Read(ctx, s.Client, client.TopicResource(r.Topic))
-		has := func(key, word string) bool {
-			return slices.ContainsFunc(settings, func(x short.Setting) bool {
-				return x.Name == key && x.Value != nil && strings.Contains(strings.ToLower(*x.Value), word)
-			})
-		}
-		ends := admin.LeaderOffsets(ctx, s.Client, partitions, admin.HighWatermark)
-		var starts, localStarts map[int32]admin.Offset
-		if has(config.TieredKey, "true") {
-			starts = admin.LeaderOffsets(ctx, s.Client, partitions, admin.LogStart)
-			localStarts = admin.LeaderOffsets(ctx, s.Client, partitions, admin.LocalLogStart)
-		}
-		for i, cut := range r.Next.Starts {
-			id := int32(i)
-			if err := cmp.Or(err, ends[id].Err, starts[id].Err, localStarts[id].Err); err != nil && failure == nil && !r.Begun {
-				failure = fmt.Errorf("what %s-%d would drop is unknown: %w", r.Topic, i, err)
-			}
-			tails = append(tails, tail{r.Topic, i, cut.Offset, ends[id].At, has("cleanup.policy", "compact"),
-				localStarts[id].At > max(cut.Offset, starts[id].At), r.Begun})
-		}
+		tails = append(tails, tail{r.Topic, i, cut.Offset, ends[id].At, has("cleanup.policy", "compact"),
+			localStarts[id].At > max(cut.Offset, starts[id].At), r.Begun})
 	}
 	return tails, failure
 }

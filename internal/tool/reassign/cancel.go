@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
@@ -51,11 +52,15 @@ func (t *tool) cancel(ctx context.Context) error {
 func (t *tool) cancelDirs(ctx context.Context, wanted []assignment) error {
 	var stay []logDirMove
 	all := logDirMoves(wanted)
+	var brokers []int32
 	for _, s := range all {
-		dirs, err := t.logDirStates(ctx, []int32{s.broker})
-		if err != nil {
-			return err
-		}
+		brokers = append(brokers, s.broker)
+	}
+	dirs, err := t.logDirStates(ctx, brokers)
+	if err != nil {
+		return err
+	}
+	for _, s := range all {
 		if at := dirs[s.replica]; at.next != "" {
 			stay = append(stay, logDirMove{s.replica, at.now})
 		}
@@ -64,10 +69,14 @@ func (t *tool) cancelDirs(ctx context.Context, wanted []assignment) error {
 		t.Printf("None of the specified partition moves are active.")
 		return nil
 	}
-	for _, s := range stay {
+	err = admin.RunEach(stay, func(s logDirMove) error {
 		if err := t.moveDir(ctx, s); err != nil {
 			return fmt.Errorf("Failed to alter dir for %s: %w", s, err) //nolint:staticcheck // Apache Kafka's words
 		}
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	t.Printf("Successfully cancelled log directory %s for: %s\n",
 		cli.Plural(len(stay), "move"), cli.Join(stay, ","))

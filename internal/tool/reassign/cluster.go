@@ -72,11 +72,15 @@ func (t *tool) logDirStates(ctx context.Context, brokers []int32) (map[replica]l
 		return nil, err
 	}
 	out := map[replica]logDirState{}
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(brokers))) {
-		if !slices.Contains(live, id) && !t.Has("bootstrap-controller") { // a controller lists no brokers
-			continue
-		}
-		resp, err := admin.ReadLogDirs(ctx, t.Client, id, nil)
+	ids := slices.Compact(slices.Sorted(slices.Values(brokers)))
+	if !t.Has("bootstrap-controller") { // a controller lists no brokers
+		ids = slices.DeleteFunc(ids, func(id int32) bool { return !slices.Contains(live, id) })
+	}
+	responses, errs := admin.TryEach(ids, func(id int32) (*kmsg.DescribeLogDirsResponse, error) {
+		return admin.ReadLogDirs(ctx, t.Client, id, nil)
+	})
+	for i, id := range ids {
+		resp, err := responses[i], errs[i]
 		if resp == nil { // after a refusal the directories stay unknown: moves between brokers do not need them
 			return nil, err
 		}

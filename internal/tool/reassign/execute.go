@@ -196,22 +196,33 @@ const retryDirs = 100 * time.Millisecond
 // moveDirs tells brokers which directories their replicas go to. New replicas come into being a little later.
 func (t *tool) moveDirs(ctx context.Context, all []logDirMove, timeout time.Duration) error {
 	end := time.Now().Add(timeout)
-	for _, s := range all {
-		for {
-			err := t.moveDir(ctx, s)
-			if err == nil {
-				t.Printf("Successfully started moving log directory to %s for replica %s with broker %d \n", s.dir, s.Partition, s.broker)
-				break
-			}
-			if !errors.Is(err, kerr.ReplicaNotAvailable) && !errors.Is(err, kerr.UnknownTopicOrPartition) || time.Now().After(end) {
-				return &cli.Failure{Text: fmt.Sprintf("Failed to alter dir for %s\n%v", s, err), Hint: "--verify shows what has moved; the file can be executed again with --additional", Code: 1}
-			}
-			if !clock.WaitAtMost(ctx, clock.System{}, nil, retryDirs) {
-				return ctx.Err()
-			}
+	_, errs := admin.TryEach(all, func(s logDirMove) (struct{}, error) {
+		return struct{}{}, t.moveDirOnceThere(ctx, s, end)
+	})
+	for i, s := range all {
+		if errs[i] == nil {
+			const format = "Successfully started moving log directory to %s for replica %s with broker %d \n"
+			t.Printf(format, s.dir, s.Partition, s.broker)
 		}
 	}
-	return nil
+	return cmp.Or(errs...)
+}
+
+func (t *tool) moveDirOnceThere(ctx context.Context, s logDirMove, end time.Time) error {
+	for {
+		err := t.moveDir(ctx, s)
+		if err == nil {
+			return nil
+		}
+		isMissing := errors.Is(err, kerr.ReplicaNotAvailable) || errors.Is(err, kerr.UnknownTopicOrPartition)
+		if !isMissing || time.Now().After(end) {
+			const hint = "--verify shows what has moved; the file can be executed again with --additional"
+			return &cli.Failure{Text: fmt.Sprintf("Failed to alter dir for %s\n%v", s, err), Hint: hint, Code: 1}
+		}
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, retryDirs) {
+			return ctx.Err()
+		}
+	}
 }
 
 func (t *tool) moveDir(ctx context.Context, s logDirMove) error {

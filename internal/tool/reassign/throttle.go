@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
@@ -90,16 +91,18 @@ func (t *tool) alterBrokers(ctx context.Context, ids []int32, changes ...kmsg.In
 	if err != nil {
 		return err
 	}
-	var first error
+	var reachable []int32
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
 		if !slices.Contains(live, id) {
 			t.Hint("broker %d cannot be reached, so its throttles stay as they are; if it returns, weir doctor reports any that are left", id)
 			continue
 		}
-		err := t.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: strconv.Itoa(int(id))}, changes...)
-		first = cmp.Or(first, err) // the others get theirs all the same
+		reachable = append(reachable, id)
 	}
-	return first
+	_, errs := admin.TryEach(reachable, func(id int32) (struct{}, error) { // after a failure the others still get theirs
+		return struct{}{}, t.Alter(ctx, client.BrokerResource(id), changes...)
+	})
+	return cmp.Or(errs...)
 }
 
 // unthrottle takes the limits away again, from all brokers and those of the file.

@@ -19,11 +19,38 @@ import (
 	"weir/internal/tool/internal/groupcli"
 )
 
+func describeEach(ctx context.Context, c *client.Client, ids []string, processors bool) ([]*application, []error) {
+	return admin.TryEach(ids, func(id string) (*application, error) {
+		return group.DescribeStreams(ctx, c, id, processors)
+	})
+}
+
+// resetScope is what a reset of one group covers.
+type resetScope struct {
+	app        *application
+	partitions []client.Partition
+	refusal    string
+}
+
+func readResetScope(ctx context.Context, c *client.Client, g *cli.Given, id string) (s resetScope, err error) {
+	s.app, err = group.DescribeStreams(ctx, c, id, false)
+	if s.app == nil || err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return s, err
+	}
+	s.partitions, s.refusal, err = scope(ctx, c, g, s.app)
+	if err != nil || s.refusal != "" {
+		return s, err
+	}
+	return s, checkProtection(ctx, c, g, s.app)
+}
+
 // remove deletes groups, each on its own: those without members go. Internal topics go only after their group has.
 func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	apps, kept := map[string]*application{}, map[string]error{}
-	for _, id := range ids {
-		switch app, err := group.DescribeStreams(ctx, c, id, false); {
+	described, errs := describeEach(ctx, c, ids, false)
+	var empty []*application
+	for i, id := range ids {
+		switch app, err := described[i], errs[i]; {
 		case errors.Is(err, kerr.GroupIDNotFound):
 			kept[id] = fmt.Errorf("Group '%s' does not exist or is not a streams group.", id) //nolint:staticcheck // Apache Kafka's words
 		case err != nil:
@@ -31,22 +58,29 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 		case app.State != "Empty":
 			kept[id] = fmt.Errorf("Streams group '%s' is not EMPTY.", id) //nolint:staticcheck // Apache Kafka's words
 		default:
-			if err := checkProtection(ctx, c, g, app); err != nil {
-				return err
-			}
 			apps[id] = app
+			empty = append(empty, app)
 		}
+	}
+	if err := admin.RunEach(empty, func(app *application) error { return checkProtection(ctx, c, g, app) }); err != nil {
+		return err
 	}
 	gone, err := groupcli.Delete(ctx, e, c, g.Output, "streams", ids, kept)
 	if err != nil || !g.Has("delete-all-internal-topics") {
 		return err
 	}
 	var cleared, failures []string
+	var doomed [][]string
 	for _, id := range gone {
-		topics := internalTopics(e, apps[id])
-		if err := admin.DeleteAllOf(ctx, c, topics); err != nil {
+		doomed = append(doomed, internalTopics(e, apps[id]))
+	}
+	_, errs = admin.TryEach(doomed, func(topics []string) (struct{}, error) {
+		return struct{}{}, admin.DeleteAllOf(ctx, c, topics)
+	})
+	for i, id := range gone {
+		if err := errs[i]; err != nil {
 			failures = append(failures, fmt.Sprintf("* Internal topics of the streams group '%s' could not be deleted due to: %v", id, err))
-		} else if topics != nil {
+		} else if doomed[i] != nil {
 			cleared = append(cleared, id)
 		}
 	}
@@ -134,38 +168,40 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids 
 	if err != nil {
 		return err
 	}
-	plan := group.Plan{}
 	var planned []*application
-	for _, id := range ids {
-		app, err := group.DescribeStreams(ctx, c, id, false)
-		if app == nil || err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-			return err
-		}
-		ps, refusal, err := scope(ctx, c, g, app)
-		if err != nil {
-			return err
-		}
-		if refusal != "" {
-			e.Problemf("\nError: %s\n", refusal)
+	scopes, err := admin.CallEach(ids, func(id string) (resetScope, error) { return readResetScope(ctx, c, g, id) })
+	if err != nil {
+		return err
+	}
+	var idle []string
+	partitions := map[string][]client.Partition{}
+	for i, s := range scopes {
+		if s.refusal != "" {
+			e.Problemf("\nError: %s\n", s.refusal)
 			continue
 		}
-		if err := checkProtection(ctx, c, g, app); err != nil {
-			return err
-		}
-		if plan[id], err = target.Resolve(ctx, c, id, ps); err != nil {
-			return err
-		}
-		planned = append(planned, app)
+		idle = append(idle, ids[i])
+		partitions[ids[i]] = s.partitions
+		planned = append(planned, s.app)
+	}
+	plan, err := target.ResolveEach(ctx, c, idle, func(id string) []client.Partition { return partitions[id] })
+	if err != nil {
+		return err
 	}
 	for _, text := range target.Moved {
 		e.Noticef("\n%s\n", text)
 	}
 	if g.Has("execute") {
-		for _, app := range planned {
-			if err := group.Store(ctx, c, app.Group, plan[app.Group]); err != nil {
-				return err
+		_, errs := admin.TryEach(planned, func(app *application) (struct{}, error) {
+			return struct{}{}, group.Store(ctx, c, app.Group, plan[app.Group])
+		})
+		for i, app := range planned {
+			if errs[i] == nil {
+				deleteInternalTopics(ctx, e, c, g, app)
 			}
-			deleteInternalTopics(ctx, e, c, g, app)
+		}
+		if err := cmp.Or(errs...); err != nil {
+			return err
 		}
 	}
 	return groupcli.PrintPlan(e, g, ids, plan, []groupcli.Column{

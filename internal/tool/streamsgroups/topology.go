@@ -22,8 +22,9 @@ const (
 )
 
 func printTopologies(ctx context.Context, e *cli.Env, c *client.Client, ids []string) (failure error) {
-	for _, id := range ids {
-		app, err := group.DescribeStreams(ctx, c, id, true)
+	apps, errs := describeEach(ctx, c, ids, true)
+	for i, id := range ids {
+		app, err := apps[i], errs[i]
 		switch {
 		case err != nil:
 			return err
