@@ -61,6 +61,7 @@ records show. A tombstone goes to every partition that holds its key.`,
 				return err
 			}
 			runOnCluster(cmd, func(ctx context.Context, e *cli.Env, o client.Options) error {
+				defer keepSpareHeap()()
 				return produce.Run(ctx, e, o, p.Options)
 			})
 			return nil
@@ -187,6 +188,7 @@ A range begins and ends at each partition's first record of that time or later.`
 			}
 			signal.Ignore(syscall.SIGPIPE) // a member must leave its group when the pipe closes
 			runOnCluster(cmd, func(ctx context.Context, e *cli.Env, o client.Options) error {
+				defer keepSpareHeap()()
 				return consume.Run(ctx, e, o, c.Options)
 			})
 			return nil

@@ -178,6 +178,11 @@ func (p *Producer) Find(ctx context.Context, topic string) error {
 	if err, ok := p.topics[topic]; ok {
 		return err
 	}
+	return p.await(ctx, topic)
+}
+
+// await is apart from Find, which runs for each record, because it moves its arguments to the heap.
+func (p *Producer) await(ctx context.Context, topic string) error {
 	limit, cancel := context.WithTimeout(ctx, p.MaxBlock)
 	defer cancel()
 	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, AllowAutoTopicCreation: true}

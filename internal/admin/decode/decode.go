@@ -107,7 +107,14 @@ func (d *Decoder) KeepingLines() *Decoder {
 
 // Decode decodes a record. The result refers to r's bytes.
 func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) *Record {
-	out := &Record{Raw: r}
+	out := new(Record)
+	d.DecodeInto(ctx, r, out)
+	return out
+}
+
+// DecodeInto is Decode that overwrites out.
+func (d *Decoder) DecodeInto(ctx context.Context, r *kgo.Record, out *Record) {
+	*out = Record{Raw: r}
 	if types, ok := internalTypes(r.Topic); ok {
 		out.Key, out.Value = types.decode(r.Key, r.Value)
 	}
@@ -117,7 +124,6 @@ func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) *Record {
 	if out.Value.Format == "" || !d.value.isAuto() {
 		out.Value = d.decode(ctx, d.value, r.Value, lastHeader(r, batch.ValueSchemaHeader))
 	}
-	return out
 }
 
 func (p part) isAuto() bool { return p.file == nil && (p.format == "" || p.format == Auto) }
@@ -258,7 +264,7 @@ func Plain(data []byte) Value {
 // as the accents of a Latin-1 text.
 func IsText(data []byte) bool {
 	invalid := 0
-	for i := 0; i < len(data); {
+	for i := skipPrintable(data); i < len(data); {
 		if c := data[i]; c >= ' ' && c <= '~' || c == '\t' || c == '\r' || c == '\n' {
 			i++
 			continue
@@ -272,6 +278,19 @@ func IsText(data []byte) bool {
 		}
 	}
 	return invalid == 0 || invalid <= max(2, len(data)/5) && 2*invalid < len(data)
+}
+
+// skipPrintable returns the length of a prefix that has only the bytes from ' ' to '~'. It tests eight at a time: the
+// subtraction sets the top bit of a smaller byte, and the addition that of a larger one.
+func skipPrintable(data []byte) (n int) {
+	const each = 0x0101010101010101
+	for ; len(data)-n >= 8; n += 8 {
+		word := binary.LittleEndian.Uint64(data[n:])
+		if (word|(word-' '*each)|(word+each))&(0x80*each) != 0 {
+			break
+		}
+	}
+	return n
 }
 
 // decodeNumber reads a big-endian number, as Kafka's serializers write it.

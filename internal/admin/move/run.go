@@ -152,7 +152,7 @@ func (e *Engine) begin(ctx context.Context, p Plan) error {
 	if err := e.reassign(ctx, p.Moves); err != nil {
 		return err
 	}
-	err := admin.RunEach(p.DirMoves, func(m balance.DirMove) error {
+	err := admin.RunEach(p.DirMoves, func(m DirMove) error {
 		if err := admin.MoveToDir(ctx, e.c, m.ID, m.Broker, m.To); err != nil {
 			return fmt.Errorf("cannot move %s to %s: %w", m.ID, m.To, err)
 		}

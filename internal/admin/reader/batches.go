@@ -41,6 +41,16 @@ type Record struct {
 	Entry     batch.Entry
 }
 
+// Borrow is Clone without its cost. It overwrites out, which is valid only during the visit.
+func (r *Record) Borrow(out *kgo.Record) {
+	out.Topic, out.Partition, out.Offset = r.Topic, r.Partition, r.Offset
+	out.Timestamp = time.UnixMilli(r.Timestamp)
+	out.Key, out.Value, out.Headers = r.Key, r.Value, out.Headers[:0]
+	for h := range r.Headers.All {
+		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
+	}
+}
+
 // Clone returns a copy that stays valid after the visit.
 func (r *Record) Clone() *kgo.Record {
 	out := &kgo.Record{

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"weir/internal/admin/client"
 	"weir/internal/admin/decode"
 	"weir/internal/admin/filter"
@@ -27,6 +29,8 @@ type printer struct {
 	filter  *filter.Filter
 	out     *bufio.Writer
 	scratch []byte
+	raw     kgo.Record // reused, like scratch and decoded
+	decoded decode.Record
 	failure error // why the filter cannot go on
 
 	printed, aborted, pending int64
@@ -96,10 +100,11 @@ func (p *printer) flush() error { return p.out.Flush() }
 
 // format appends a record's line to dst, or returns false if the filter drops it.
 func (p *printer) format(ctx context.Context, dst []byte, r *reader.Record) (line, bool) {
-	raw, l := r.Clone(), line{kind: r.Kind, at: place{client.Partition{Topic: r.Topic, Partition: r.Partition}, r.Offset}}
-	var rec *decode.Record
+	raw, rec := &p.raw, &p.decoded
+	r.Borrow(raw)
+	l := line{kind: r.Kind, at: place{client.Partition{Topic: r.Topic, Partition: r.Partition}, r.Offset}}
 	if !p.Raw || p.filter != nil {
-		rec = p.decoder.Decode(ctx, raw)
+		p.decoder.DecodeInto(ctx, raw, rec)
 		p.warnOnce(l.at, cmp.Or(rec.Key.Warning, rec.Value.Warning))
 		switch l.err = p.filter.Undecided(rec); {
 		case ctx.Err() != nil:
@@ -114,7 +119,7 @@ func (p *printer) format(ctx context.Context, dst []byte, r *reader.Record) (lin
 		l.err = rec.Err()
 	}
 	if p.Raw {
-		rec = &decode.Record{Raw: raw, Key: decode.Plain(raw.Key), Value: decode.Plain(raw.Value)}
+		*rec = decode.Record{Raw: raw, Key: decode.Plain(raw.Key), Value: decode.Plain(raw.Value)}
 	}
 	if p.JSON {
 		dst = rec.AppendJSON(dst)

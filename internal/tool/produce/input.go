@@ -31,22 +31,23 @@ type input struct {
 }
 
 // readRecords reads in a goroutine of its own, because a read of standard input cannot be interrupted.
-func (o Options) readRecords(ctx context.Context, e *cli.Env, topic admin.Topic) <-chan input {
-	inputs := make(chan input, 64)
+func (o *Options) readRecords(ctx context.Context, e *cli.Env, topic admin.Topic) <-chan []input {
+	groups := make(chan []input, 2)
 	if o.Value != nil || o.Tombstone && o.Key != nil {
 		r := &kgo.Record{Value: o.Value}
-		inputs <- input{1, r, o.complete(r, topic, o.encoders)}
-		inputs <- input{err: io.EOF}
-		return inputs
+		groups <- []input{{1, r, o.complete(r, topic, o.encoders)}, {err: io.EOF}}
+		return groups
 	}
 	if o.Typed {
 		e.Hint("type one record on each line; Ctrl-D ends")
 	}
 	go func() {
-		lines := bufio.NewScanner(e.Stdin)
+		feed := &feed{source: e.Stdin, groups: groups, canceled: ctx.Done()}
+		defer feed.handOver()
+		lines := bufio.NewScanner(feed)
 		lines.Buffer(make([]byte, 64<<10), MaxInput)
 		lines.Split(splitLines())
-		for in, hinted := (input{}), false; in.err == nil; {
+		for in, hinted := (input{}), false; in.err == nil && ctx.Err() == nil; {
 			in.line++
 			if in.record, in.err = o.readLine(ctx, e, lines, in.line, topic); in.record == nil && in.err == nil {
 				continue
@@ -55,14 +56,45 @@ func (o Options) readRecords(ctx context.Context, e *cli.Env, topic admin.Topic)
 				e.Hint("line %d has a timestamp in 1970, so retention may delete its record at once; timestamps are in milliseconds", in.line)
 				hinted = true
 			}
-			select {
-			case inputs <- in:
-			case <-ctx.Done():
-				return
-			}
+			feed.add(in)
 		}
 	}()
-	return inputs
+	return groups
+}
+
+// maxGroup bounds the records that a feed gathers.
+const maxGroup = 256
+
+// feed hands records to the sender in groups, because waking it for each would cost more than parsing a line. It is
+// also the source of the lines, so that it can hand over what it has before it waits for more.
+type feed struct {
+	source   io.Reader
+	groups   chan<- []input
+	canceled <-chan struct{}
+	gathered []input
+}
+
+func (f *feed) Read(p []byte) (int, error) {
+	f.handOver()
+	return f.source.Read(p)
+}
+
+func (f *feed) add(in input) {
+	f.gathered = append(f.gathered, in)
+	if len(f.gathered) == maxGroup {
+		f.handOver()
+	}
+}
+
+func (f *feed) handOver() {
+	if len(f.gathered) == 0 {
+		return
+	}
+	select {
+	case f.groups <- f.gathered:
+	case <-f.canceled:
+	}
+	f.gathered = make([]input, 0, len(f.gathered))
 }
 
 // splitLines ends lines at line feeds, or at carriage returns in a text without line feeds. Otherwise those are part of a record.
@@ -90,7 +122,7 @@ func isBinary(data []byte) bool {
 func looksLikeSeconds(t time.Time) bool { return t.UnixMilli() >= 1e9 && t.UnixMilli() < 1e10 }
 
 // readLine returns no record for a blank line between lines that have JSON or keys.
-func (o Options) readLine(
+func (o *Options) readLine(
 	ctx context.Context, e *cli.Env, lines *bufio.Scanner, number int64, topic admin.Topic,
 ) (*kgo.Record, error) {
 	if !lines.Scan() {
@@ -112,8 +144,7 @@ func (o Options) readLine(
 	if len(bytes.TrimSpace(text)) == 0 && (isJSON || !bytes.Contains(text, []byte(o.KeySeparator))) {
 		return nil, nil
 	}
-	needed := o.encoders
-	r, err := o.parse(ctx, text, &needed)
+	r, needed, err := o.parse(ctx, text)
 	if err == nil {
 		err = o.complete(r, topic, needed)
 	}
@@ -123,15 +154,20 @@ func (o Options) readLine(
 	return r, nil
 }
 
-func (o Options) parse(ctx context.Context, text []byte, e *encoders) (*kgo.Record, error) {
+// parse also returns the encoders that the record still needs.
+func (o *Options) parse(ctx context.Context, text []byte) (*kgo.Record, encoders, error) {
 	if o.JSON {
-		return parseJSON(ctx, text, o.decoder, e)
+		needed := o.encoders
+		r, err := parseJSON(ctx, text, o.decoder, &needed)
+		return r, needed, err
 	}
-	r := &kgo.Record{Value: append([]byte{}, text...)}
+	value := make([]byte, len(text))
+	copy(value, text)
+	r := &kgo.Record{Value: value}
 	if o.KeySeparator != "" {
 		var ok bool
 		if r.Key, r.Value, ok = bytes.Cut(r.Value, []byte(o.KeySeparator)); !ok {
-			return nil, fmt.Errorf("it lacks the key separator %q", o.KeySeparator)
+			return nil, encoders{}, fmt.Errorf("it lacks the key separator %q", o.KeySeparator)
 		}
 		if len(r.Key) == 0 { // as weir consume prints a record without a key
 			r.Key = nil
@@ -140,11 +176,11 @@ func (o Options) parse(ctx context.Context, text []byte, e *encoders) (*kgo.Reco
 	if o.Tombstone && len(r.Value) == 0 {
 		r.Value = nil
 	}
-	return r, nil
+	return r, o.encoders, nil
 }
 
 // complete adds what the flags say about every record.
-func (o Options) complete(r *kgo.Record, topic admin.Topic, e encoders) error {
+func (o *Options) complete(r *kgo.Record, topic admin.Topic, e encoders) error {
 	r.Topic, r.Headers = topic.Name, append(r.Headers, o.Headers...)
 	if o.Key != nil {
 		r.Key, e.key = o.Key, o.encoders.key

@@ -54,13 +54,12 @@ func (o Options) newPlacer(
 	return p, release, nil
 }
 
-// place returns the record in its partition, or a tombstone's copy for each of them. count is the topic's number of
-// partitions as the producer last saw it.
+func needsPlace(r *kgo.Record) bool { return r.Key != nil && r.Partition == keyed.Anywhere }
+
+// place returns a record that needsPlace in its partition, or a tombstone's copy for each of them. count is the
+// topic's number of partitions as the producer last saw it.
 func (o Options) place(ctx context.Context, p *keyed.Placer, count int, in input) ([]*kgo.Record, error) {
 	r := in.record
-	if r.Key == nil || r.Partition != keyed.Anywhere {
-		return []*kgo.Record{r}, nil
-	}
 	if count > len(p.Reader.Topic.Partitions) {
 		if err := p.Reload(ctx); err != nil {
 			return nil, err

@@ -267,9 +267,8 @@ func TestInputStopsAtTheRefusal(t *testing.T) {
 		tally.observe("", &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: partitions}}})
 	}
 	countSent := func() (sent int) {
-		inputs := make(chan input, 2)
-		inputs <- input{}
-		inputs <- input{err: io.EOF}
+		inputs := make(chan []input, 1)
+		inputs <- []input{{}, {err: io.EOF}}
 		if err := send(t.Context(), inputs, tally, func(input) error { sent++; return nil }); err != nil {
 			t.Fatal(err)
 		}

@@ -87,14 +87,21 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 	sending, cancel := client.WithGrace(ctx)
 	defer cancel()
 	go t.watch(sending, topic.Name)
+	write := func(line int64, r *kgo.Record) {
+		t.add(line)
+		p.Produce(sending, r, func(r *kgo.Record, err error) { t.done(line, r, err) })
+	}
 	inputErr := send(ctx, o.readRecords(sending, e, topic), t, func(in input) error {
+		if !needsPlace(in.record) {
+			write(in.line, in.record)
+			return nil
+		}
 		records, err := o.place(ctx, placer, partitioner.Count(), in)
 		if err != nil {
 			return err
 		}
 		for _, r := range records {
-			t.add(in.line)
-			p.Produce(sending, r, func(r *kgo.Record, err error) { t.done(in.line, r, err) })
+			write(in.line, r)
 		}
 		return nil
 	})
@@ -168,28 +175,34 @@ func readMissingRights(ctx context.Context, c *client.Client, topic string) (lac
 }
 
 // send returns why it stopped before the end of the input, unless a record failed.
-func send(ctx context.Context, inputs <-chan input, t *tally, produce func(input) error) error {
-	for {
+func send(ctx context.Context, groups <-chan []input, t *tally, produce func(input) error) error {
+	for group := []input(nil); ; {
 		select {
 		case <-t.failed: // first, so that no record is sent once a failure is known
 			return nil
 		default:
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-t.failed:
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if len(group) == 0 {
+			select {
+			case <-ctx.Done():
+			case <-t.failed:
+			case group = <-groups:
+			}
+			continue
+		}
+		in := group[0]
+		group = group[1:]
+		if errors.Is(in.err, io.EOF) {
 			return nil
-		case in := <-inputs:
-			if errors.Is(in.err, io.EOF) {
-				return nil
-			}
-			if in.err != nil {
-				return in.err
-			}
-			if err := produce(in); err != nil {
-				return err
-			}
+		}
+		if in.err != nil {
+			return in.err
+		}
+		if err := produce(in); err != nil {
+			return err
 		}
 	}
 }

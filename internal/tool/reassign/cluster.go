@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
-	"weir/internal/admin/group"
 	"weir/internal/cli"
 )
 
