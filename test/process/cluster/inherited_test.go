@@ -1,9 +1,6 @@
 package cluster
 
 import (
-	"bytes"
-	"errors"
-	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
