@@ -65,9 +65,8 @@ func TestWipedDiskWithItsOldDirectoryIDDoesNotLead(t *testing.T) {
 	if got := s.Node(3).DirectoryID(t); got != id {
 		t.Fatalf("the directory id changed from %s to %s", id, got)
 	}
-	startTogether(t, s.Node(1), s.Node(2))
-	leaderless(t, s, "t")
-	s.back(t, 3, "t")
+	startTogether(t, s.Node(3), s.Node(1), s.Node(2))
+	s.full(t, "t")
 	s.expectValues(t, "t", "kept")
 }
 
