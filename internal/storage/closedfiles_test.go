@@ -31,7 +31,6 @@ func TestFlushFindsAWriteThatFailedWhileItsFileWasClosed(t *testing.T) {
 	for _, file := range []string{
 		segment.Path(testDir, 0, segment.ExtLog, ""),
 		segment.Path(testDir, 0, segment.ExtTxnIndex, ""),
-		snapshotPath(testDir, 3, ""),
 	} {
 		t.Run(path.Ext(file), func(t *testing.T) {
 			e := newEnv(t, nil)

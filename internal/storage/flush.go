@@ -3,13 +3,9 @@ package storage
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"io"
-	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +15,6 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
-	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
 
@@ -86,8 +81,6 @@ type flusher struct {
 	// Guarded by mu. Other parts add to them when they write a snapshot, or create or rename a file.
 	unsyncedSnapshots []int64
 	unsyncedNames     bool
-	// ownSnapshots are the unsynced snapshots that this process has written, and that must therefore be valid.
-	ownSnapshots []int64
 }
 
 // reached returns the offset below which a flush has nothing to do.
@@ -312,45 +305,11 @@ func (fl *flusher) captureAll() *flushWork {
 // syncSnapshot runs without mu, so the file may have been removed since the flush began.
 func (fl *flusher) syncSnapshot(dir string, offset int64) error {
 	f, err := fl.fs.Open(snapshotPath(dir, offset, ""), os.O_RDWR, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		fl.disownSnapshot(offset)
-		return nil
-	}
 	if err != nil {
-		return err
+		return vfs.IgnoreMissing(err)
 	}
-	return errors.Join(fl.checkSnapshot(f, offset), f.Sync(), f.Close())
-}
-
-// checkSnapshot finds a write that has failed while the file was closed; see vfs.Written.
-func (fl *flusher) checkSnapshot(f vfs.File, offset int64) error {
-	isOwn := fl.disownSnapshot(offset)
-	if !isOwn || decodeSnapshot(f) == nil {
-		return nil
-	}
-	fl.mu.Lock()
-	defer fl.mu.Unlock()
-	return decodeSnapshot(f) // it may have been written anew during the first read
-}
-
-// disownSnapshot takes a snapshot out of ownSnapshots, and reports whether it was there.
-func (fl *flusher) disownSnapshot(offset int64) bool {
-	fl.mu.Lock()
-	defer fl.mu.Unlock()
-	before := len(fl.ownSnapshots)
-	fl.ownSnapshots = slices.DeleteFunc(fl.ownSnapshots, func(o int64) bool { return o == offset })
-	return len(fl.ownSnapshots) < before
-}
-
-func decodeSnapshot(f vfs.File) error {
-	raw, err := io.ReadAll(io.NewSectionReader(f, 0, math.MaxInt64))
-	if err != nil {
-		return err
-	}
-	if _, err := producer.Decode(raw); err != nil {
-		return fmt.Errorf("%w: %s: %w", vfs.ErrLostWrite, f.Name(), err)
-	}
-	return nil
+	// A write that has failed while the file was closed needs no check. It leaves a wrong CRC, and the state is rebuilt.
+	return errors.Join(f.Sync(), f.Close())
 }
 
 func writeEpochs(fsys vfs.FS, dir string, entries []epoch.Entry) error {

@@ -64,7 +64,6 @@ func (ps *Producers) writeSnapshotLocked(offset int64) error {
 	}
 	s.offsets = append(s.offsets, offset)
 	ps.flusher.unsyncedSnapshots = append(ps.flusher.unsyncedSnapshots, offset)
-	ps.flusher.ownSnapshots = append(ps.flusher.ownSnapshots, offset)
 	ps.flusher.unsyncedNames = true
 	return nil
 }
