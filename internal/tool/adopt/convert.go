@@ -206,39 +206,50 @@ func copyFile(fsys vfs.FS, from, to string) error {
 
 // stamp writes the partition.metadata of logs. Where it can, it syncs the volume twice in place of two fsyncs for each log.
 func stamp(fsys vfs.FS, dir string, logs []replicaLog) error {
-	err := fsys.SyncVolume(dir)
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		return err
-	}
 	var together, alone []replicaLog
 	for _, l := range logs {
-		if err == nil && !l.linked {
-			together = append(together, l)
-		} else {
+		if l.linked {
 			alone = append(alone, l)
+		} else {
+			together = append(together, l)
 		}
 	}
-	file := func(l replicaLog) string { return filepath.Join(dir, l.name, checkpoint.PartitionFile) }
-	err = inParallel(alone, func(l replicaLog) error {
-		return checkpoint.WritePartitionMetadata(fsys, file(l), checkpoint.PartitionMetadata{TopicID: l.topic.ID})
+	isDone, err := stampTogether(fsys, dir, together)
+	if err != nil {
+		return err
+	}
+	if !isDone {
+		alone = logs
+	}
+	return inParallel(alone, func(l replicaLog) error {
+		id := checkpoint.PartitionMetadata{TopicID: l.topic.ID}
+		return checkpoint.WritePartitionMetadata(fsys, filepath.Join(dir, l.name, checkpoint.PartitionFile), id)
 	})
-	if err != nil || len(together) == 0 {
-		return err
+}
+
+// stampTogether reports false if a sync of the volume does not succeed. Each file's own sync then has to decide.
+func stampTogether(fsys vfs.FS, dir string, logs []replicaLog) (isDone bool, _ error) {
+	file := func(l replicaLog) string { return filepath.Join(dir, l.name, checkpoint.PartitionFile) }
+	isDone = fsys.SyncVolume(dir) == nil
+	if !isDone || len(logs) == 0 {
+		return isDone, nil
 	}
-	for _, l := range together {
-		if err := checkpoint.StagePartitionMetadata(fsys, file(l), checkpoint.PartitionMetadata{TopicID: l.topic.ID}); err != nil {
-			return err
+	for _, l := range logs {
+		id := checkpoint.PartitionMetadata{TopicID: l.topic.ID}
+		if err := checkpoint.StagePartitionMetadata(fsys, file(l), id); err != nil {
+			return false, err
 		}
 	}
-	if err := fsys.SyncVolume(dir); err != nil {
-		return err
+	isStaged := fsys.SyncVolume(dir) == nil
+	if !isStaged {
+		return false, nil
 	}
-	for _, l := range together {
+	for _, l := range logs {
 		if err := vfs.CommitStaged(fsys, file(l)); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return fsys.SyncVolume(dir)
+	return fsys.SyncVolume(dir) == nil, nil
 }
 
 // inParallel lets the file system combine the fsyncs of several calls.

@@ -476,3 +476,13 @@ func TestKRaftFile(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherProgramsErrorStopsNoConversion(t *testing.T) {
+	for skip := range 3 {
+		b := newStoppedBroker()
+		disk, e := b.build(t)
+		fsys := errfs.Wrap(disk, errfs.Rule{Op: errfs.SyncAll, Skip: skip, Err: errors.New("a write has failed")})
+		requireDone(t, runConvert(t, fsys, b.file, e))
+		requireConverted(t, disk.Crash(nil))
+	}
+}
