@@ -105,6 +105,12 @@ func (d *Decoder) KeepingLines() *Decoder {
 	return &keeping
 }
 
+// KeepsLine reports quickly whether a record without headers is sure to decode to its own bytes, without an error.
+func (d *Decoder) KeepsLine(topic string, key, value []byte) bool {
+	_, isInternal := internalTypes(topic)
+	return d.keepsLines && !isInternal && d.key.isAuto() && d.value.isAuto() && isPrintable(key) && isPrintable(value)
+}
+
 // Decode decodes a record. The result refers to r's bytes.
 func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) *Record {
 	out := new(Record)
@@ -280,17 +286,22 @@ func IsText(data []byte) bool {
 	return invalid == 0 || invalid <= max(2, len(data)/5) && 2*invalid < len(data)
 }
 
+func isPrintable(data []byte) bool {
+	return !slices.ContainsFunc(data[skipPrintable(data):], func(c byte) bool { return c < ' ' || c > '~' })
+}
+
 // skipPrintable returns the length of a prefix that has only the bytes from ' ' to '~'. It tests eight at a time: the
 // subtraction sets the top bit of a smaller byte, and the addition that of a larger one.
-func skipPrintable(data []byte) (n int) {
+func skipPrintable(data []byte) int {
 	const each = 0x0101010101010101
-	for ; len(data)-n >= 8; n += 8 {
-		word := binary.LittleEndian.Uint64(data[n:])
+	rest := data
+	for ; len(rest) >= 8; rest = rest[8:] {
+		word := binary.LittleEndian.Uint64(rest)
 		if (word|(word-' '*each)|(word+each))&(0x80*each) != 0 {
 			break
 		}
 	}
-	return n
+	return len(data) - len(rest)
 }
 
 // decodeNumber reads a big-endian number, as Kafka's serializers write it.

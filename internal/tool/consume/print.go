@@ -74,6 +74,12 @@ func (p *printer) visit(ctx context.Context, r *reader.Record) bool {
 	if p.full() || p.failure != nil {
 		return false
 	}
+	if p.printsValueAsItIs(r) {
+		_, _ = p.out.Write(r.Value) // flush returns the error
+		_ = p.out.WriteByte('\n')
+		p.count(r.Kind)
+		return true
+	}
 	l, ok := p.format(ctx, p.scratch[:0], r)
 	if ctx.Err() != nil || p.failure != nil { // an interrupted or failed lookup of a schema must not count as having read the record
 		return false
@@ -85,10 +91,22 @@ func (p *printer) visit(ctx context.Context, r *reader.Record) bool {
 	return true
 }
 
+// printsValueAsItIs lets the usual record in a pipe pass without being decoded.
+func (p *printer) printsValueAsItIs(r *reader.Record) bool {
+	if p.filter != nil || p.JSON || p.Terminal || p.Verbose || p.KeySeparator != "" {
+		return false
+	}
+	return p.Raw || r.Headers.Len() == 0 && p.decoder.KeepsLine(r.Topic, r.Key, r.Value)
+}
+
 func (p *printer) print(l line) {
 	_, _ = p.out.Write(l.text) // flush returns the error
 	p.reportUndecodable(l)
-	switch p.printed++; l.kind {
+	p.count(l.kind)
+}
+
+func (p *printer) count(kind reader.Kind) {
+	switch p.printed++; kind {
 	case reader.Aborted:
 		p.aborted++
 	case reader.Pending:

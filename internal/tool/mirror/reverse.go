@@ -206,7 +206,8 @@ func (s *session) readTailsOf(ctx context.Context, r cutover.Reversal) (tails []
 	}
 	for i, cut := range r.Next.Starts {
 		id := int32(i)
-		if err := cmp.Or(err, ends[id].Err, starts[id].Err, localStarts[id].Err); err != nil && failure == nil && !r.Begun {
+		err := cmp.Or(err, ends[id].Err, starts[id].Err, localStarts[id].Err)
+		if err != nil && failure == nil && !r.Begun {
 			failure = fmt.Errorf("what %s-%d would drop is unknown: %w", r.Topic, i, err)
 		}
 		tails = append(tails, tail{r.Topic, i, cut.Offset, ends[id].At, has("cleanup.policy", "compact"),
