@@ -27,6 +27,8 @@ type journalState struct {
 	// entered is set by a round before it checks barred, and a truncation sets barred before it checks entered. So
 	// either the round leaves the log alone, or the truncation voids what the round writes.
 	entered, barred atomic.Bool
+	// isHeir means that the journal has copies of the last run, which need a void as well. It is fixed once open.
+	isHeir bool
 	// written is view.written at the last sync of either kind.
 	written atomic.Int64
 	// claim is the journal.Claim that the next SyncApart settles.
@@ -164,7 +166,7 @@ func (l *Log) noteSynced() {
 // syncs their records, and then voids their copies.
 func (l *Log) leaveJournalHeld(below int64) error {
 	v := l.view.Load()
-	if !l.journal.entered.Load() || v.gone != nil {
+	if !l.journal.entered.Load() && !l.journal.isHeir || v.gone != nil {
 		return nil
 	}
 	if l.flusher.reached(allRecords) < v.nextOffset(v.floor(below-1)) {

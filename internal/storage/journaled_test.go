@@ -607,3 +607,31 @@ func TestTickSyncsRecordsThatNobodyHasSynced(t *testing.T) {
 		check(t, e.log.Tick(start))
 	}
 }
+
+func TestLogThatRecoveryHasCutVoidsTheCopiesBeyondItsEnd(t *testing.T) {
+	e := newJournaledEnv(t, nil)
+	e.appendUnsynced(spec{})
+	check(t, e.log.SyncApart(1))
+	e.append(spec{})
+	check(t, e.disk.FlipBit(segment.Path(e.log.Dir(), 0, segment.ExtLog, ""), 30, 0))
+	e.cutPower(func(*Options) {})
+	if end := e.log.LogEnd(); end != 0 {
+		t.Fatalf("the damaged log ends at %d", end)
+	}
+	e.appendUnsynced(spec{})
+	check(t, e.log.SyncApart(1))
+	e.wantAfterPowerCut(1)
+}
+
+func TestReplayedRecordsAreDurableAtOnceAndFlushedByACheckpoint(t *testing.T) {
+	e := newJournaledEnv(t, nil)
+	e.append(spec{})
+	e.ownSyncs.Store(0)
+	e.cutPower(func(*Options) {})
+	if e.log.AwaitsFlush() || e.log.AwaitsRewrite() || e.ownSyncs.Load() > 0 {
+		t.Errorf("the start has left work for the log, or has synced it %d times", e.ownSyncs.Load())
+	}
+	check(t, e.disk.FailWriteback(segment.Path(e.log.Dir(), 0, segment.ExtLog, "")))
+	check(t, e.checkpointJournal())
+	e.wantAfterPowerCut(1)
+}

@@ -11,6 +11,7 @@ import (
 	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
+	"weir/internal/storage/journal"
 	"weir/internal/storage/segment"
 )
 
@@ -31,19 +32,52 @@ func Open(o Options) (*Log, error) {
 	if o.Deleting == nil {
 		o.Deleting = func([]int64) error { return nil }
 	}
-	l, past := newLog(&o), &o.Evidence
+	ld := &loader{l: newLog(&o), o: &o, past: &o.Evidence, retiring: map[int64]bool{}}
+	if err := ld.openAfterReplay(); err != nil {
+		return nil, err
+	}
+	return ld.l, nil
+}
+
+// openAfterReplay waits until the journal has given the log all of its records.
+func (ld *loader) openAfterReplay() error {
+	if ld.o.Journal == nil {
+		return ld.open(journal.Replayed{Flushed: ld.past.SyncedEnd})
+	}
+	hasBegun := false
+	err := ld.o.Journal.Recover(filepath.Base(ld.o.Dir), (*journaledLog)(ld.l), func(r journal.Replayed) error {
+		hasBegun = true
+		return ld.open(r)
+	})
+	if hasBegun {
+		return err
+	}
+	ld.l.producers.state.Close()
+	return diskError(ld.o.Dir, "open", err)
+}
+
+func (ld *loader) open(replayed journal.Replayed) error {
+	l, past := ld.l, ld.past
 	if !past.HadCleanShutdown { // recovery runs while the node accepts connections
 		defer l.beginCritical()()
 	}
-	ld := &loader{l: l, o: &o, past: past, retiring: map[int64]bool{}}
+	ld.replayed, l.journal.isHeir = replayed, replayed.HasCopies
 	if err := ld.load(); err != nil {
 		l.producers.state.Close()
-		return nil, diskError(o.Dir, "open", errors.Join(err, l.files.abandon(ld.segments)))
+		return diskError(ld.o.Dir, "open", errors.Join(err, l.files.abandon(ld.segments)))
+	}
+	if l.LogEnd() < replayed.End { // other records will take the place of the copies
+		l.flushMu.Lock()
+		err := l.leaveJournalHeld(never)
+		l.flushMu.Unlock()
+		if err != nil {
+			return errors.Join(err, l.drop())
+		}
 	}
 	// The next checkpoint must lie above the gaps that were kept, or the next recovery would cut there.
 	if past.CheckpointLost || ld.keptGap || past.Unlisted && len(ld.segments) > 1 {
 		if err := l.Flush(-1); err != nil && !Transient(err) {
-			return nil, errors.Join(err, l.drop())
+			return errors.Join(err, l.drop())
 		}
 	}
 	if l.flusher.syncedEnd.Load() > l.RecoveryPoint() {
@@ -51,9 +85,9 @@ func Open(o Options) (*Log, error) {
 	}
 	// Many logs are opened and few are used at once.
 	if err := l.local.CloseIdle(); err != nil {
-		return nil, errors.Join(err, l.drop())
+		return errors.Join(err, l.drop())
 	}
-	return l, nil
+	return nil
 }
 
 // loader builds a Log; nobody else knows it yet, so no lock is taken.
@@ -61,6 +95,7 @@ type loader struct {
 	l        *Log
 	o        *Options
 	past     *Evidence
+	replayed journal.Replayed
 	segments []*segment.Segment // ascending
 	changed  bool               // recovery cut or removed something
 	holes    bool               // recovery has found offsets missing within a segment
@@ -259,7 +294,8 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		point = end
 	}
 	l.flusher.recovery.Store(point)
-	l.flusher.syncedEnd.Store(min(ld.past.SyncedEnd, end))
+	l.flusher.syncedEnd.Store(min(ld.replayed.Flushed, end))
+	l.flusher.journaledEnd.Store(min(ld.past.SyncedEnd, end))
 	l.boundaries.pruneLocked(v)
 	if rebuildEpochs || ld.epochsFall || ld.epochsChanged(v.localStart(), end) || ld.epochsMisplaced(v) ||
 		ld.epochsContradictBoundary(v) {
@@ -289,5 +325,10 @@ func (ld *loader) finishProducers(logStart, end int64) error {
 	if err := l.producers.removeInnerSnapshotsLocked(v.segments); err != nil {
 		return err
 	}
-	return l.producers.restoreLocked(v.segments, logStart, ld.producersAt, end)
+	if ld.producersAt != end || ld.changed || ld.past.HadCleanShutdown || l.producers.snapshots.floor != logStart {
+		return l.producers.restoreLocked(v.segments, logStart, ld.producersAt, end)
+	}
+	// Recovery has read the state up to the end. A snapshot for each log would slow the start.
+	l.producers.state.Release(logStart)
+	return nil
 }

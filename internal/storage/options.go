@@ -68,7 +68,7 @@ type Evidence struct {
 	// Checkpointed by storage/dirs; 0 when the checkpoint has no entry.
 	RecoveryPoint int64
 	LogStart      int64
-	// SyncedEnd is an offset below which the records are known to be on disk, above the recovery point.
+	// SyncedEnd is an offset below which the records are known to be on disk, perhaps only in the journal.
 	// Recovery still checks them, but they are not written again; see unsynced.go.
 	SyncedEnd int64
 	// LogStartCopy is the log start in the checksummed copy of its checkpoint; 0 when unknown.

@@ -126,7 +126,9 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		return false, l.health.segmentError(ld.o.Dir, "recover", s, base, err)
 	}
 	ld.producersAt = r.NextOffset
-	l.producers.snapshotIfRoomLocked(r.NextOffset)
+	if i+1 < len(ld.segments) { // see finishProducers
+		l.producers.snapshotIfRoomLocked(r.NextOffset)
+	}
 	if r.Cut > 0 {
 		l.logger.Warn("cut the torn end of a segment", "partition", l.name, "segment", base, "bytes", r.Cut, "logEnd", r.NextOffset, "reason", r.Reason)
 		ld.changed = true

@@ -19,9 +19,9 @@ import (
 // still cached, unless a flush is faster. Transaction indexes and most snapshots need no mark, because recovery
 // builds them again.
 
-// findSyncedEnd returns the offset below which the records are known to be on disk.
+// findSyncedEnd returns the offset below which the records are known to be on disk, in the log's own files.
 func (ld *loader) findSyncedEnd() int64 {
-	end := max(ld.past.RecoveryPoint, ld.past.SyncedEnd)
+	end := max(ld.past.RecoveryPoint, ld.replayed.Flushed)
 	if ld.point != nil { // it was stored only once the earlier segments were synced
 		end = max(end, ld.point.Base)
 	}
@@ -38,7 +38,10 @@ func (ld *loader) markUnsynced(r *replay, from segment.Mark) {
 	}
 	r.segment.MarkUnsynced(r.unsyncedPos)
 	ld.l.epochs.Replace(ld.l.epochs.History()) // CloseAll overwrites the file in place
-	ld.l.awaitsRewrite.Store(true)
+	// What the journal holds is safe until its checkpoint, whose flush writes it again.
+	if r.next > ld.past.SyncedEnd {
+		ld.l.awaitsRewrite.Store(true)
+	}
 }
 
 // markRollUnsynced marks what a roll at the recovery point has written, because it may have followed the last flush.

@@ -125,11 +125,25 @@ func (d *Dir) retired(p checkpoint.TopicPartition, log *storage.Log, kind storag
 }
 
 // renameFailed renames the directory of a log that is not open and not among the failures any more.
-func (d *Dir) renameFailed(f Failure, kind storage.Kind) (string, error) {
+func (d *Dir) renameFailed(f Failure, kind storage.Kind) (to string, err error) {
+	hasBegun := false
+	err = d.journal.Load().RetireFolder(filepath.Base(f.Path), kind == storage.Stray, func() (err error) {
+		hasBegun = true
+		to, err = d.renameFolder(f, kind)
+		return err
+	})
+	if err != nil && !hasBegun {
+		return "", d.judge(&storage.DiskError{Dir: f.Path, Op: "rename", Err: err})
+	}
+	return to, err
+}
+
+func (d *Dir) renameFolder(f Failure, kind storage.Kind) (string, error) {
 	p := f.Partition
 	d.forgetKept(p)
 	to := filepath.Join(d.Path, storage.RenamedDirName(p.Topic, p.Partition, kind, d.o.Rand))
-	err := errors.Join(d.o.FS.Rename(f.Path, to), d.o.FS.SyncDir(d.Path))
+	// The folder of a new log is missing if the replay has had no space for it.
+	err := errors.Join(vfs.IgnoreMissing(d.o.FS.Rename(f.Path, to)), d.o.FS.SyncDir(d.Path))
 	if kind == storage.Deleted && vfs.OutOfSpace(err) {
 		return "", d.removeInPlace(f.Path)
 	} else if err != nil {

@@ -39,7 +39,8 @@ type Dir struct {
 	linked map[string]bool // the paths of logs that are symbolic links, perhaps to another volume
 	gate   *space.Gate     // nil without a reserve
 
-	journal atomic.Pointer[journal.Journal] // nil until Find has replayed it
+	journal   atomic.Pointer[journal.Journal] // nil until Find has replayed it
+	isLoading atomic.Bool                     // Find has listed logs that Load has yet to try
 
 	retries       retries
 	reserveFailed atomic.Bool   // a failure of the reserve was logged, and lasts

@@ -110,6 +110,10 @@ func (l *loading) find() error {
 	if err := l.scan(); err != nil {
 		return err
 	}
+	if err := l.addUnfinished(); err != nil {
+		return err
+	}
+	d.isLoading.Store(true)
 	l.queue = slices.Clone(l.found)
 	l.cleaned, _ = l.readOffsets(checkpoint.CleanerOffsetFile, "compaction starts again")
 	l.keepMissing()

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/notice"
 	"weir/internal/base/vfs/space"
+	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/journal"
 )
@@ -36,6 +37,7 @@ func (l *loading) openJournal() error {
 		MetadataLog: l.set.locateMetadataLog(),
 		Clock:       o.Clock, Rand: o.Rand, Logger: d.log, Pace: o.JournalPace,
 		Incomplete:          d.removeOpenFlushMark,
+		RemoveDeleted:       d.removeDeletedFolders,
 		StoreRecoveryPoints: func() error { return d.refresh(checkpoint.RecoveryPointFile) },
 		OnSlowed:            d.reportSlowed,
 	})
@@ -50,12 +52,65 @@ func (d *Dir) reportSlowed(logs int, bytesPerSecond int64) {
 		"dir", d.Path, "partitions", logs, "bytes_per_second", bytesPerSecond)
 }
 
+// removeDeletedFolders removes the deleted logs of the last run, whatever is left of their delay.
+func (d *Dir) removeDeletedFolders() error {
+	entries, err := d.o.FS.ReadDir(d.Path)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if _, _, kind, err := storage.ParseDirName(e.Name()); err != nil || kind != storage.Deleted || !e.IsDir() {
+			continue
+		}
+		path := filepath.Join(d.Path, e.Name())
+		if err := d.o.FS.RemoveAll(path); err != nil {
+			return err
+		}
+		d.log.Info("deleted log", "dir", path)
+	}
+	return nil
+}
+
+// addUnfinished lists the new logs whose folders the replay had no space to create. They must not pass for missing.
+func (l *loading) addUnfinished() error {
+	listed := map[string]bool{}
+	for _, f := range l.found {
+		listed[filepath.Base(f.path)] = true
+	}
+	for _, name := range l.dir.journal.Load().ListUnfinished() {
+		topic, partition, kind, err := storage.ParseDirName(name)
+		if err != nil {
+			return err
+		}
+		if p := (checkpoint.TopicPartition{Topic: topic, Partition: partition}); !listed[name] {
+			l.found = append(l.found, found{p, kind, filepath.Join(l.dir.Path, name)})
+		}
+	}
+	return nil
+}
+
+// leaveJournal syncs the copies of a log that is opened without the journal, and voids them.
+func (d *Dir) leaveJournal(path string) error {
+	j := d.journal.Load()
+	err := j.RetireFolder(filepath.Base(path), true, func() error { return nil })
+	if err == nil {
+		err = j.AwaitVoids()
+	}
+	if err != nil {
+		return &storage.DiskError{Dir: path, Op: "open", Err: err}
+	}
+	return nil
+}
+
 // JournalFilled is signaled when CheckpointJournal should be called at once. The directory must be online.
 func (d *Dir) JournalFilled() <-chan struct{} { return d.journal.Load().Filled() }
 
 // CheckpointJournal flushes the logs whose records have been in the journal for long, or fill it. It may take many
 // seconds. One goroutine calls it about once a second.
 func (d *Dir) CheckpointJournal(ctx context.Context) {
+	if d.isLoading.Load() { // the logs that wait need the disk more, and the journal keeps their records
+		return
+	}
 	err := d.journal.Load().Checkpoint(ctx)
 	if err != nil && ctx.Err() == nil {
 		d.failUnlessStopped(err)

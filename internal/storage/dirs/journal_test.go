@@ -3,7 +3,9 @@ package dirs
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -285,5 +287,97 @@ func TestJournalDoesNotGrowIntoTheReserve(t *testing.T) {
 		if _, content := n.set.findClaims("/a/" + file); (content.Percent > 0) != want {
 			t.Errorf("%s may take %d%% of the reserve", file, content.Percent)
 		}
+	}
+}
+
+var noSpaceForSegments = errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.ENOSPC}
+
+func TestReplayRemovesDeletedLogsOnlyIfItLacksSpace(t *testing.T) {
+	for _, isFull := range []bool{false, true} {
+		n, _, _ := journaledNode(t)
+		old, _ := n.create(tp("old", 0), idOfA)
+		noError(t, n.set.Delete(tp("old", 0), false))
+		n.set.SyncNames()
+		n.powerOff()
+		isWaiting := func() bool { return slices.Contains(n.ls("/a"), filepath.Base(old.Dir())) }
+		n.fs.Intercept = func(op errfs.Op, name string) error {
+			if isFull && op == errfs.Write && strings.HasSuffix(name, ".log") && isWaiting() {
+				return syscall.ENOSPC
+			}
+			return nil
+		}
+		n.start()
+		if n.mustLog().LogEnd() != 1 || isWaiting() == isFull {
+			t.Errorf("full: %t; the log ends at %d, beside %q", isFull, n.mustLog().LogEnd(), n.ls("/a"))
+		}
+	}
+}
+
+func TestLogWithoutSpaceForItsReplayStaysOfflineAlone(t *testing.T) {
+	for name, fault := range map[string]errfs.Rule{
+		"records": noSpaceForSegments,
+		"folder":  {Op: errfs.Mkdir, Path: "t-0", Err: syscall.ENOSPC},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.start()
+			other, _ := n.create(tp("other", 0), idOfA)
+			n.append(other, "flushed")
+			noError(t, other.Flush(-1), n.set.Dirs()[0].journal.Load().Create())
+			log, _ := n.create(tp("t", 0), idOfA)
+			n.append(log, "one")
+			noError(t, log.SyncRecords())
+			for _, stop := range []func(){func() {}, func() { n.set.Close(7) }} { // a stop must keep the copies too
+				stop()
+				n.powerOff()
+				n.fs.Set(fault)
+				d := n.start().Dirs()[0]
+				n.clock.Advance(time.Minute)
+				d.CheckpointJournal(t.Context())
+				failures := n.set.Failures()
+				if len(failures) != 1 || !storage.Transient(failures[0].Err) || !d.Online() {
+					t.Fatalf("the failures are %v\n%s", failures, &n.log)
+				}
+			}
+			noError(t, n.set.Delete(tp("other", 0), false))
+			n.fs.Set()
+			n.set.Tick(n.clock.Now())
+			if log := n.mustLog(); log.LogEnd() != 1 {
+				t.Errorf("with space, the log ends at %d", log.LogEnd())
+			}
+		})
+	}
+}
+
+func TestLogThatIsDeletedWhileItLacksSpaceStaysDeleted(t *testing.T) {
+	n, _, _ := journaledNode(t)
+	n.powerOff()
+	n.fs.Set(errfs.Rule{Op: errfs.Mkdir, Path: "t-0", Err: syscall.ENOSPC})
+	d := n.start().Dirs()[0]
+	noError(t, n.set.Delete(tp("t", 0), false), d.awaitRetired())
+	n.powerOff()
+	if log, _ := n.start().Log(tp("t", 0)); log != nil {
+		t.Error("the log is back")
+	}
+}
+
+func TestCheckpointWaitsUntilTheLogsAreLoaded(t *testing.T) {
+	n, _, _ := journaledNode(t)
+	n.powerOff()
+	set, err := Open(n.options())
+	noError(t, err)
+	defer set.Crash()
+	set.Find()
+	n.clock.Advance(time.Minute)
+	holdsRecord := func() bool {
+		set.Dirs()[0].CheckpointJournal(t.Context())
+		return strings.Contains(n.read("/a/"+journal.FilePrefix+"0"), "one")
+	}
+	if !holdsRecord() {
+		t.Error("a checkpoint has run before the logs were opened")
+	}
+	noError(t, set.Load(t.Context()))
+	if holdsRecord() {
+		t.Error("no checkpoint has run after the logs were opened")
 	}
 }

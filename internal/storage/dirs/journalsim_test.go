@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -41,6 +42,7 @@ func TestJournalSimulation(t *testing.T) {
 		"failed sync", "vouched", "lost and not vouched", "other program", "damage", "compacted", "moved", "same id",
 		"erased", "replaced folder", "tidied", "tidied after a crash", "doubted",
 		"postponed", "in place",
+		"closed for lack of space", "crash before the sync",
 	} {
 		if len(seeds) >= 100 && counts[event] == 0 {
 			t.Errorf("no seed has had the event %q", event)
@@ -102,7 +104,8 @@ type watchedLog struct {
 }
 
 func (w watchedLog) Handle(ctx context.Context, r slog.Record) error {
-	w.s.setAside = w.s.setAside || strings.HasPrefix(r.Message, "recovery has set records aside")
+	w.s.setAside = w.s.setAside || strings.HasPrefix(r.Message, "recovery has set records aside") ||
+		strings.HasPrefix(r.Message, "no disk space for a copy of the records behind")
 	if !w.s.verbose {
 		return nil
 	}
@@ -149,6 +152,9 @@ func (s *simulation) run() {
 func (s *simulation) restart(e excuses) {
 	for {
 		s.volumes = nil
+		if e == (excuses{}) && s.oneIn(5) {
+			s.fillDisks()
+		}
 		if !e.otherProgram && s.oneIn(3) {
 			s.arm(s.dice.IntN(pick(s.dice, 12, 60)))
 		}
@@ -179,6 +185,10 @@ func (s *simulation) boot(e *excuses) {
 	}
 	s.set = set
 	err = set.Load(context.Background())
+	if s.volumes != nil && err == nil {
+		s.outlastShortage()
+	}
+	s.volumes = nil
 	for _, d := range set.AllDirs() {
 		err = errors.Join(err, set.Failure(d))
 	}
@@ -193,6 +203,32 @@ func (s *simulation) boot(e *excuses) {
 	if s.unmarked && s.isBroken() { // only a complete start shows whether it had a reason
 		s.mustVouch = false
 	}
+}
+
+// outlastShortage follows a start on full disks. A log may stay closed until there is space, but must not be short.
+func (s *simulation) outlastShortage() {
+	for _, p := range s.parts {
+		log, _ := s.set.Log(p.name)
+		isLeaving := func(r modelRecord) bool { return r.leaving }
+		isSettled := !p.mayComeBack && !p.moved && !slices.ContainsFunc(p.records, isLeaving)
+		if log != nil && isSettled && !s.isBroken() && len(p.records) > 0 && log.LogEnd() < p.acked {
+			s.fail("%s is open, but ends at %d, below %d", p.name, log.LogEnd(), p.acked)
+		}
+	}
+	if len(s.set.Failures()) > 0 {
+		s.note("closed for lack of space")
+	}
+	s.clock.Advance(pick(s.dice, time.Second, checkpointAge))
+	for _, d := range s.set.Dirs() {
+		d.CheckpointJournal(context.Background())
+	}
+	if s.oneIn(3) {
+		s.dead = true
+		return
+	}
+	s.freeSpace()
+	s.clock.Advance(maxRetryPause)
+	s.set.Tick(s.clock.Now())
 }
 
 // resume does what a broker does with the logs that it has found.

@@ -30,7 +30,7 @@ func (s *simulation) drawSteps() []func() {
 	}
 	for _, step := range []func(){
 		s.stopCleanly, s.rest, s.refuseWriteback, s.damageJournal, s.runOtherProgram, s.replaceFolder, s.liveBriefly,
-		s.tidyAway, s.tidyAfterCrash,
+		s.tidyAway, s.tidyAfterCrash, s.crashRepeatedly,
 	} {
 		if s.oneIn(3) {
 			steps = append(steps, step)
@@ -155,6 +155,24 @@ func (s *simulation) liveBriefly() {
 	}
 	s.observe()
 	s.dead = true
+}
+
+// crashRepeatedly ends several runs while their journals still hold the copies of an earlier one.
+func (s *simulation) crashRepeatedly() {
+	s.burst()
+	for round := 0; round < 4 && !s.isBroken(); round++ {
+		s.observe()
+		pick(s.dice, s.kill, s.cutPower, s.cutPower)()
+		s.note("crash before the sync")
+		s.restart(excuses{})
+		if s.oneIn(2) {
+			s.arm(s.dice.IntN(12))
+		}
+		for steps := s.dice.IntN(4); steps > 0 && !s.isBroken(); steps-- {
+			pick(s.dice, s.truncate, s.recreate, s.move, s.compact, s.trim, s.burst, s.checkpoint, s.checkpoint)()
+			s.observe()
+		}
+	}
 }
 
 func (s *simulation) syncNames() {

@@ -111,6 +111,7 @@ func (l *loading) openAll(ctx context.Context) error {
 	s.mu.Lock()
 	l.complete = true
 	s.mu.Unlock()
+	d.isLoading.Store(false)
 	if err := d.saveListings(); err != nil { // first: once the recovery point is above a gap, only they show it
 		return err
 	}
@@ -280,6 +281,9 @@ func (l *loading) openLog(o storage.Options) (*storage.Log, error) {
 	if l.dir.linked[o.Dir] {
 		if _, err := o.FS.ReadDir(o.Dir); err != nil {
 			return nil, fmt.Errorf("cannot follow the symbolic link: %w", err)
+		}
+		if err := l.dir.leaveJournal(o.Dir); err != nil { // the folder may have been linked since the crash
+			return nil, err
 		}
 		o.Journal = nil // a replay may sync only that volume
 	}

@@ -63,13 +63,17 @@ func (w *writer) findDue() *plan {
 		w.active, w.other = w.other, w.active
 	}
 	w.other.held = true
-	c := &plan{isOld: isOld(w.other)}
-	for _, m := range w.other.order {
+	return &plan{members: w.other.listMembers(), isOld: isOld(w.other)}
+}
+
+// listMembers returns copies of the members that have declarations left.
+func (f *file) listMembers() (members []member) {
+	for _, m := range f.order {
 		if len(m.declared) > 0 {
-			c.members = append(c.members, member{log: m.log, end: m.end, declared: slices.Clone(m.declared)})
+			members = append(members, member{log: m.log, end: m.end, declared: slices.Clone(m.declared)})
 		}
 	}
-	return c
+	return members
 }
 
 // flushMembers takes one log at a time, so that a round waits for at most one other sync, unless space runs short.

@@ -2,7 +2,8 @@
 //
 // A log is written as it would be without a journal. A round then copies the unsynced ends of the waiting logs to the
 // journal, and syncs only that. A checkpoint later syncs the logs themselves, and releases their copies. After an
-// unclean stop, Open writes the copies back to where they belong, before any log is recovered.
+// unclean stop, Open writes the copies back to where they belong, before any log is recovered. It leaves
+// their sync to the checkpoints; see inherited.go.
 //
 // A log with much to sync syncs its own files, so that it is written once; see inplace.go. So does any log that the
 // journal declines, as it does when it is full. Thousands of logs cannot afford that. So if they fill the journal

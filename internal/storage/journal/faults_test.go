@@ -2,7 +2,6 @@ package journal
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -217,18 +216,21 @@ func TestStartThatFailsAtAnyStepCanBeRepeated(t *testing.T) {
 	rolled.roll()
 	m.append(rolled, "three")
 	m.append(young, "four")
-	m.remove(m.o.tokenPath()) // so that the metadata log is listed
+	m.remove(m.o.tokenPath()) // so that the start stores it
 	for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
 		sweep(t, cause, func(t *testing.T, f *fault) {
 			f.m = m.fork(nil)
 			f.m.intercept = f.intercept
 			err := f.m.tryStart()
-			if errors.Is(err, cause) != (f.op != "") || f.m.isIncomplete {
+			mustFail := errors.Is(cause, syscall.EIO) && f.op != ""
+			if mustFail && !errors.Is(err, cause) || f.op == "" && err != nil || f.m.isIncomplete {
 				t.Errorf("the start returns %v; incomplete: %t", err, f.m.isIncomplete)
 			}
-			isFull := errors.Is(cause, syscall.ENOSPC) && f.op == errfs.Write && strings.HasSuffix(f.path, ".log")
-			if isFull && !strings.Contains(fmt.Sprint(err), "free 100 MB") {
-				t.Errorf("the error does not say what to do: %v", err)
+			if errors.Is(cause, syscall.ENOSPC) && f.op == errfs.Write && err != nil {
+				t.Errorf("a full disk has failed the start: %v", err)
+			}
+			if err == nil {
+				f.m.Stop()
 			}
 			f.m.intercept = nil
 			for _, next := range []*machine{f.m.fork(nil), f.m} {
@@ -236,6 +238,7 @@ func TestStartThatFailsAtAnyStepCanBeRepeated(t *testing.T) {
 				if next.isIncomplete {
 					t.Error("the next start does not trust the journal")
 				}
+				next.settle()
 				next.powerOff()
 				next.wantDurable(damaged, rolled, young)
 			}

@@ -107,7 +107,16 @@ func sealBlock(block []byte, salt [8]byte, roundStart int64) {
 // segmentCopy is what a file holds of one segment.
 type segmentCopy struct {
 	declaration
-	entries []entry
+	id      int32
+	kindAt  int64
+	entries []storedEntry
+	source  *foundFile
+}
+
+// storedEntry is an entry whose bytes stay in the file.
+type storedEntry struct {
+	pos, end int64
+	at, size int64 // of its bytes
 }
 
 // content is a decoded file.
@@ -115,6 +124,9 @@ type content struct {
 	copies  []*segmentCopy // in the order of their declarations, without the void ones
 	length  int64          // of the blocks before the first invalid one
 	damaged bool           // a block is invalid, although a later round shows that it was synced
+
+	lastRound int64   // where the last round of those blocks begins
+	voidsAt   []int64 // the positions of the kinds that are void
 }
 
 // record is a declaration or an entry.
@@ -123,11 +135,12 @@ type record struct {
 	id   int32
 	declaration
 	entry
+	from, to int // its place in the block
 }
 
-// decodeFile reads the blocks of a file that is not released. The entries point into raw, which it changes.
+// decodeFile reads the blocks of a file that is not released. It changes void kinds in raw.
 func decodeFile(raw []byte, h header) content {
-	c := content{length: int64(headerLen)}
+	c := content{length: int64(headerLen), lastRound: int64(headerLen)}
 	byID := map[int32]*segmentCopy{}
 	for pos := headerLen; ; {
 		skip := bytes.Index(raw[pos:], h.salt[:])
@@ -142,24 +155,29 @@ func decodeFile(raw []byte, h header) content {
 		}
 		if int64(pos) == c.length {
 			c.length += int64(size)
+			c.lastRound = min(roundStart, int64(pos))
 		}
+		blockAt := int64(pos)
 		pos += size
 		c.damaged = c.damaged || roundStart > c.length
 		if int64(pos) == c.length || c.damaged { // the others belong to a round that was torn
-			c.add(records, byID)
+			c.add(records, blockAt, byID)
 		}
 	}
 }
 
-func (c *content) add(records []record, byID map[int32]*segmentCopy) {
+func (c *content) add(records []record, blockAt int64, byID map[int32]*segmentCopy) {
 	for _, r := range records {
 		switch s := byID[r.id]; {
 		case r.kind == kindDeclaration:
-			s = &segmentCopy{declaration: r.declaration}
+			s = &segmentCopy{declaration: r.declaration, id: r.id, kindAt: blockAt + int64(r.from)}
 			byID[r.id] = s
 			c.copies = append(c.copies, s)
+		case r.kind == kindVoid:
+			c.voidsAt = append(c.voidsAt, blockAt+int64(r.from))
 		case r.kind == kindEntry && s != nil:
-			s.entries = append(s.entries, r.entry)
+			size := int64(len(r.bytes))
+			s.entries = append(s.entries, storedEntry{r.pos, r.end, blockAt + int64(r.to) - size, size})
 		}
 	}
 }
@@ -176,8 +194,8 @@ func decodeBlock(raw []byte) (records []record, size int, roundStart int64) {
 	}
 	size = blockHeaderLen + length
 	for len(r.Src) > 0 {
-		kind := &r.Src[0]
-		next := record{kind: byte(r.Int8()), id: r.Int32()}
+		kind, from := &r.Src[0], size-len(r.Src)
+		next := record{kind: byte(r.Int8()), id: r.Int32(), from: from}
 		switch next.kind {
 		case kindDeclaration, kindVoid:
 			*kind = kindDeclaration
@@ -187,6 +205,7 @@ func decodeBlock(raw []byte) (records []record, size int, roundStart int64) {
 		default:
 			return nil, 0, 0
 		}
+		next.to = size - len(r.Src)
 		records = append(records, next)
 	}
 	if !r.Ok() || checksum(raw[12:size]) != sum {

@@ -56,8 +56,11 @@ func FuzzDecodeFile(f *testing.F) {
 		if c.length < int64(len(first)) || c.length > int64(len(raw)) {
 			t.Fatalf("%d of %d bytes are valid", c.length, len(raw))
 		}
-		if len(c.copies) == 0 || len(c.copies[0].entries) == 0 || string(c.copies[0].entries[0].bytes) != "one" {
+		if len(c.copies) == 0 || len(c.copies[0].entries) == 0 {
 			t.Fatalf("later bytes have hidden the first block: %+v", c)
+		}
+		if e := c.copies[0].entries[0]; string(raw[e.at:e.at+e.size]) != "one" {
+			t.Fatalf("the first entry is %+v", e)
 		}
 	})
 }

@@ -74,8 +74,8 @@ func CheckCurrent(o Options) error {
 	return o.checkCurrent(found)
 }
 
-func (o *Options) checkCurrent(found []foundFile) error {
-	i := slices.IndexFunc(found, foundFile.isLive)
+func (o *Options) checkCurrent(found []*foundFile) error {
+	i := slices.IndexFunc(found, (*foundFile).isLive)
 	if i < 0 {
 		return nil
 	}

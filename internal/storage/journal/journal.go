@@ -42,10 +42,11 @@ type Options struct {
 	Clock       clock.Clock
 	Rand        io.Reader
 	Logger      *slog.Logger
-	// Intact says that no write of the process before was lost, so whatever is missing was removed on purpose.
-	Intact bool
-	// Incomplete is called by Open unless there was a journal, and the logs have got all that it held.
+	// Incomplete is called by Open unless there was a journal, and the logs get all that it held. For a log whose
+	// replay a full disk has delayed, the call comes before that log is opened.
 	Incomplete func() error
+	// RemoveDeleted, if set, is called by Open when a replay lacks space.
+	RemoveDeleted func() error
 	// StoreRecoveryPoints is called when a checkpoint has flushed its logs.
 	StoreRecoveryPoints func() error
 	// OnSlowed, if set, is called after a checkpoint that has made writers wait, with the rate that it has allowed.
@@ -101,6 +102,8 @@ type Journal struct {
 	inPlace  inPlace
 
 	waits, waited atomic.Int64 // see Waits
+
+	old inherited
 
 	w writer // only for the goroutine that runs a round
 
@@ -178,7 +181,10 @@ func (j *Journal) Void(log Log, below int64) error {
 }
 
 // Retire withdraws the copies of a log whose folder has been renamed or removed. It does not wait; see AwaitVoids.
-func (j *Journal) Retire(log Log) { j.addVoid(void{log: log, below: math.MaxInt64, retired: true}) }
+func (j *Journal) Retire(log Log) {
+	j.old.forget(log)
+	j.addVoid(void{log: log, below: math.MaxInt64, retired: true})
+}
 
 func (j *Journal) addVoid(v void) {
 	j.mu.Lock()
@@ -280,9 +286,9 @@ func (j *Journal) Stop() {
 	j.ended.Broadcast()
 }
 
-// Remove stops the journal and removes its files. All logs must be synced. The caller syncs the directory.
+// Remove stops the journal and removes its files. All open logs must be synced. The caller syncs the directory.
 func (j *Journal) Remove() error {
-	err := j.runChore(func() error { return nil }) // a round that is running may be creating the files
+	err := j.flushInherited()
 	j.Stop()
 	if err != nil {
 		return err

@@ -32,10 +32,10 @@ type machine struct {
 	dice   *rng.Source
 
 	// These take effect at the next start.
-	dirID     uuid.UUID
-	pace      Pace
-	isIntact  bool
-	intercept func(errfs.Op, string) error
+	dirID         uuid.UUID
+	pace          Pace
+	intercept     func(errfs.Op, string) error
+	removeDeleted func() error
 
 	free, total uint64 // what the volume reports
 	storePoints func() error
@@ -79,10 +79,12 @@ func (f watchedFile) Close() error {
 	return f.File.Close()
 }
 
+func storeNothing() error { return nil }
+
 func newMachine(t *testing.T) *machine { return newPacedMachine(t, Pace{}) }
 
 func newPacedMachine(t *testing.T, pace Pace) *machine {
-	m := &machine{t: t, disk: memfs.New(), dice: rng.New(1), pace: pace, storePoints: func() error { return nil }}
+	m := &machine{t: t, disk: memfs.New(), dice: rng.New(1), pace: pace, storePoints: storeNothing}
 	m.clock.Manual = clock.NewManual(time.Unix(1e9, 0))
 	m.disk.SetNow(m.clock.Now)
 	check(t, errors.Join(m.disk.MkdirAll("/data", vfs.DirMode), m.disk.MkdirAll("/meta", vfs.DirMode)))
@@ -94,7 +96,8 @@ func newPacedMachine(t *testing.T, pace Pace) *machine {
 func (m *machine) options() Options {
 	return Options{
 		FS: m.faults, Dir: "/data", DirID: m.dirID, MetadataLog: metadataLog, Clock: m.clock, Rand: m.dice,
-		Logger: slog.New(slog.DiscardHandler), Pace: m.pace, Intact: m.isIntact,
+		Logger: slog.New(slog.DiscardHandler), Pace: m.pace,
+		RemoveDeleted:       m.removeDeleted,
 		StoreRecoveryPoints: func() error { return m.storePoints() },
 		Incomplete: func() error {
 			m.isIncomplete = true
@@ -120,6 +123,12 @@ func (m *machine) start() {
 	check(m.t, m.tryStart())
 }
 
+// settle runs the checkpoints that sync and erase all that a start has found.
+func (m *machine) settle() {
+	m.t.Helper()
+	check(m.t, errors.Join(m.age(), m.age()))
+}
+
 // powerOff leaves only what is synced.
 func (m *machine) powerOff() {
 	m.t.Helper()
@@ -127,7 +136,7 @@ func (m *machine) powerOff() {
 	if m.openFiles != 0 {
 		m.t.Errorf("%d files are left open", m.openFiles)
 	}
-	m.disk, m.isIntact = m.disk.Crash(nil), false
+	m.disk = m.disk.Crash(nil)
 }
 
 func (m *machine) cutPower() {
@@ -138,7 +147,7 @@ func (m *machine) cutPower() {
 
 // fork returns a machine that is not started, with what a power cut would leave now.
 func (m *machine) fork(dice memfs.Dice) *machine {
-	return &machine{t: m.t, disk: m.disk.Crash(dice), clock: m.clock, dice: rng.New(2)}
+	return &machine{t: m.t, disk: m.disk.Crash(dice), clock: m.clock, dice: rng.New(2), storePoints: storeNothing}
 }
 
 // fillDisk refuses even the overwriting of bytes, as a file system that copies on write does.

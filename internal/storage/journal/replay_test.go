@@ -3,7 +3,6 @@ package journal
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"path/filepath"
 	"strings"
@@ -149,27 +148,25 @@ func TestReplayFillsGapsButChangesNoIntactBatch(t *testing.T) {
 	zeros := strings.Repeat("\x00", len(b))
 	// The log has synced a, and the journal has b and c.
 	for name, each := range map[string]struct {
-		stored   string
-		isIntact bool
-		want     string // "" if the replay must refuse
+		stored string
+		want   string // "" if the replay must refuse
 	}{
-		"lost":                     {a, false, a + b + c},
-		"torn":                     {a + b[:9], false, a + b + c},
-		"a hole":                   {a + zeros + c, false, a + b + c},
-		"whole":                    {a + b + c, true, a + b + c},
-		"more has followed":        {a + zeros + c + other, false, a + b + c + other},
-		"damage":                   {a + breakBatch(b) + c, false, a + b + c},
-		"damage, and more":         {a + b + breakBatch(c) + other, false, a + b + c + other},
-		"old blocks":               {a + strings.Repeat("x", 100), false, a + b + c},
-		"a part of another batch":  {a + other[:len(other)-1], false, a + b + c},
-		"a few bytes":              {a + "xx", false, a + b + c},
-		"another batch":            {a + other, false, ""},
-		"another last batch":       {a + b + other, false, ""},
-		"another one after damage": {a + breakBatch(b) + other, false, ""},
-		"a batch from before":      {long, false, ""},
-		"a batch beyond the end":   {a + b + long, false, ""},
-		"shorter than was synced":  {a[:len(a)-1], false, ""},
-		"cut on purpose":           {a + b + c[:len(c)-1], true, ""},
+		"lost":                     {a, a + b + c},
+		"torn":                     {a + b[:9], a + b + c},
+		"a hole":                   {a + zeros + c, a + b + c},
+		"whole":                    {a + b + c, a + b + c},
+		"more has followed":        {a + zeros + c + other, a + b + c + other},
+		"damage":                   {a + breakBatch(b) + c, a + b + c},
+		"damage, and more":         {a + b + breakBatch(c) + other, a + b + c + other},
+		"old blocks":               {a + strings.Repeat("x", 100), a + b + c},
+		"a part of another batch":  {a + other[:len(other)-1], a + b + c},
+		"a few bytes":              {a + "xx", a + b + c},
+		"another batch":            {a + other, ""},
+		"another last batch":       {a + b + other, ""},
+		"another one after damage": {a + breakBatch(b) + other, ""},
+		"a batch from before":      {long, ""},
+		"a batch beyond the end":   {a + b + long, ""},
+		"shorter than was synced":  {a[:len(a)-1], ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t)
@@ -183,7 +180,6 @@ func TestReplayFillsGapsButChangesNoIntactBatch(t *testing.T) {
 			m.Sync([]Log{bystander})
 			m.Stop()
 			m.store(log.path(0), each.stored)
-			m.isIntact = each.isIntact
 			m.start()
 			want := Synced{"t-1": 3}
 			if each.want != "" {
@@ -192,6 +188,7 @@ func TestReplayFillsGapsButChangesNoIntactBatch(t *testing.T) {
 			if m.isIncomplete != (each.want == "") || !maps.Equal(m.synced, want) {
 				t.Errorf("incomplete: %t; synced up to %v, want %v", m.isIncomplete, m.synced, want)
 			}
+			m.settle()
 			m.powerOff()
 			m.wantSegment(log, 0, cmp.Or(each.want, each.stored))
 			m.wantDurable(bystander)
@@ -205,16 +202,15 @@ func TestReplayFindsItsLogOrLeavesItAlone(t *testing.T) {
 	removeID := func(m *machine, l *lossyLog) { m.remove(idFile(l)) }
 	replaceID := func(m *machine, l *lossyLog) { m.storeTopicID(l, uuid.UUID{2}) }
 	for name, c := range map[string]struct {
-		isNew, isIntact bool
-		change          func(*machine, *lossyLog)
-		want            string // the segments 0 and 3
-		wantIncomplete  bool
-		wantSynced      int64
+		isNew          bool
+		change         func(*machine, *lossyLog)
+		want           string // the segments 0 and 3
+		wantIncomplete bool
+		wantSynced     int64
 	}{
 		"unchanged":        {change: func(*machine, *lossyLog) {}, want: "one|two", wantSynced: 6},
 		"deleted":          {change: removeFolder, want: "|"},
 		"new and lost":     {isNew: true, change: removeFolder, want: "one|two", wantSynced: 6},
-		"new and deleted":  {isNew: true, isIntact: true, change: removeFolder, want: "|"},
 		"new without id":   {isNew: true, change: removeID, want: "one|two", wantSynced: 6},
 		"old without id":   {change: removeID, want: "|", wantIncomplete: true},
 		"other id":         {change: replaceID, want: "|", wantIncomplete: true},
@@ -222,15 +218,11 @@ func TestReplayFindsItsLogOrLeavesItAlone(t *testing.T) {
 		"unreadable id": {
 			change: func(m *machine, l *lossyLog) { m.store(idFile(l), "?") }, want: "|", wantIncomplete: true,
 		},
-		"segments removed on purpose": {
-			isIntact: true, change: func(*machine, *lossyLog) {}, want: "|", wantIncomplete: true,
-		},
 		"retention has deleted a segment": {
 			change: func(m *machine, l *lossyLog) { m.store(l.path(3), "") }, want: "|two", wantSynced: 6,
 		},
 		"retention before a kill": {
-			isIntact: true,
-			change:   func(m *machine, l *lossyLog) { m.store(l.path(3), "two") }, want: "|two", wantSynced: 6,
+			change: func(m *machine, l *lossyLog) { m.store(l.path(3), "two") }, want: "|two", wantSynced: 6,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -241,12 +233,12 @@ func TestReplayFindsItsLogOrLeavesItAlone(t *testing.T) {
 			m.append(log, "two")
 			m.powerOff()
 			c.change(m, log)
-			m.isIntact = c.isIntact
 			m.start()
 			end, isKnown := m.synced["t-0"]
 			if m.isIncomplete != c.wantIncomplete || end != c.wantSynced || isKnown != (end > 0) {
 				t.Errorf("incomplete: %t; synced up to %v", m.isIncomplete, m.synced)
 			}
+			m.settle()
 			m.powerOff()
 			if got := m.read(log.path(0)) + "|" + m.read(log.path(3)); got != c.want {
 				t.Errorf("the segments have %q, want %q", got, c.want)
@@ -347,8 +339,8 @@ func TestReplayAfterAKillMakesPresentRecordsDurable(t *testing.T) {
 	m.append(log, "one")
 	m.Stop()
 	m.clock.Advance(time.Hour)
-	m.isIntact = true
 	m.start()
+	m.settle()
 	m.powerOff()
 	m.wantSegment(log, 0, "one")
 	info, err := m.disk.Stat(log.path(0))
@@ -420,13 +412,14 @@ func TestStartKeepsTheJournalUntilItHasReportedALoss(t *testing.T) {
 	}
 }
 
-func TestStartErasesWhatItHasReplayed(t *testing.T) {
+func TestCheckpointsEraseWhatTheStartHasReplayed(t *testing.T) {
 	m := newMachine(t)
 	log := m.createLog("t-0")
 	m.append(log, "first")
 	m.w.active.sealed = true
 	m.append(log, "second")
 	m.cutPower()
+	m.settle()
 	m.store(log.path(0), "") // a truncation, which needs no void in an empty journal
 	m.powerOff()
 	if left := m.readJournal(); len(left) != 2*headerLen {
@@ -435,22 +428,4 @@ func TestStartErasesWhatItHasReplayed(t *testing.T) {
 	m.start()
 	m.wantSegment(log, 0, "")
 	m.wantWhole(Synced{})
-}
-
-func TestReplayOfManyLogsIsDurable(t *testing.T) {
-	for _, refusal := range []error{nil, errors.ErrUnsupported, syscall.EIO} {
-		m := newMachine(t)
-		var logs []*lossyLog
-		for i := range manyFiles / 2 { // each has a segment and a topic id
-			logs = append(logs, m.newLog(fmt.Sprint("t-", i)))
-			m.append(logs[i], "one")
-		}
-		m.powerOff()
-		err := m.tryStart(errfs.Rule{Op: errfs.SyncAll, Err: refusal})
-		if err != nil {
-			t.Errorf("the volume's sync returns %v, and the start %v", refusal, err)
-		}
-		m.cutPower()
-		m.wantDurable(logs...)
-	}
 }

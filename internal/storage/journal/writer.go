@@ -36,9 +36,12 @@ type taken struct {
 	end int64
 }
 
-// runRound returns a shortage only if it could not write the voids.
+// runRound returns a shortage only if it could not write the patches or the voids.
 func (w *writer) runRound(work requests) error {
-	if err := w.writeVoids(work.voids); err != nil {
+	if err := w.writePatches(); err != nil {
+		return err
+	}
+	if err := w.writeVoids(w.j.old.extend(work.voids)); err != nil {
 		return err
 	}
 	for _, chore := range work.chores {

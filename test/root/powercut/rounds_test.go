@@ -38,7 +38,7 @@ func TestCutsUnderLoad(t *testing.T) {
 		all   bool
 		again func(*loadedRig, *testnode.Node) // cuts the power of a node's next start
 	}{
-		{false, nil}, {true, nil}, {false, (*loadedRig).interruptReplay}, {true, (*loadedRig).interruptRelease},
+		{false, nil}, {true, nil}, {false, (*loadedRig).interruptReplay}, {true, (*loadedRig).interruptSync},
 	}
 	for _, kind := range []loopfs.Kind{loopfs.Ext4, loopfs.XFS} {
 		t.Run(string(kind), func(t *testing.T) {
@@ -308,9 +308,9 @@ func (r *loadedRig) interruptReplay(n *testnode.Node) {
 	n.Faults(r)
 }
 
-// interruptRelease cuts the power when a replay has synced the segments, and is releasing the journal's files.
-func (r *loadedRig) interruptRelease(n *testnode.Node) {
-	n.Faults(r, "truncate "+journal.FilePrefix+"* hang")
+// interruptSync cuts the power when a replay has reached the page cache, and no segment has been synced.
+func (r *loadedRig) interruptSync(n *testnode.Node) {
+	n.Faults(r, "sync *.log hang")
 	replayed := r.watchLog(n, replayedLine)
 	n.Launch(r)
 	testnode.Until(r, timeout, "the end of a replay", replayed)
