@@ -34,7 +34,8 @@ func TestChanges(t *testing.T) {
 		preview := c.Post("/topics/create", "name", "a.b", "partitions", "2", "replicas", "2", "config", "retention.ms = 1m\r\n")
 		c.Expect(preview, "--create --topic a.b --partitions 2 --replication-factor 2 --config retention.ms=60000")
 		c.Expect(c.Get("/topics/topic?name=a.b"), "There is no topic a.b.")
-		c.Expect(c.Confirm(preview, ""), "Topic a.b was created.")
+		c.Expect(preview, "While one of two replicas is down")
+		c.Expect(c.Confirm(preview, "a.b"), "Topic a.b was created.")
 		c.Await("/topics/topic?name=a.b", "Healthy")
 	}
 	create()

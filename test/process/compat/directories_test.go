@@ -32,8 +32,8 @@ func TestReleasedDirectoriesOpenWhole(t *testing.T) {
 			t.Run(r.commit+"/"+f.name(), func(t *testing.T) {
 				t.Parallel()
 				c := f.restore(t, testnode.Binary(t))
-				sameBoot := c.adoptHints(t)
-				c.openAndContinue(t, !f.killed || sameBoot && r.extended())
+				c.adoptHints(t)
+				c.openAndContinue(t, !f.killed || r.hasFormat9()) // earlier releases did not sync their records
 			})
 			// After a reboot, a separate controller waits for the end of the broker's session.
 			if f.killed && (f.layout != zooKeeperEra || testnode.Full()) {
