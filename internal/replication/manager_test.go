@@ -28,6 +28,7 @@ import (
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
+	"weir/internal/storage/journal"
 )
 
 const (
@@ -251,7 +252,8 @@ func TestReplicasFollowTheImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, d := range left {
-		if d.IsDir() && !strings.HasPrefix(d.Name(), "__cluster_metadata") { // that has the journal
+		isOfJournal := strings.HasPrefix(d.Name(), "__cluster_metadata") || d.Name() == journal.GuardFolder
+		if d.IsDir() && !isOfJournal {
 			t.Errorf("left behind: %s", d.Name())
 		}
 	}

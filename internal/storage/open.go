@@ -75,7 +75,10 @@ func (ld *loader) open(replayed journal.Replayed) error {
 		}
 	}
 	// The next checkpoint must lie above the gaps that were kept, or the next recovery would cut there.
-	if past.CheckpointLost || ld.keptGap || past.Unlisted && len(ld.segments) > 1 {
+	mayHaveGaps := past.CheckpointLost || ld.keptGap || past.Unlisted && len(ld.segments) > 1
+	// An emptied log has only a file's name for its end, and its high watermark is about to be stored there.
+	isEmptied := l.LocalStart() == l.LogEnd() && l.LogEnd() > l.RecoveryPoint()
+	if mayHaveGaps || isEmptied {
 		if err := l.Flush(-1); err != nil && !Transient(err) {
 			return errors.Join(err, l.drop())
 		}

@@ -141,6 +141,7 @@ func (s *simulation) checkPartition(p *modelPartition) (lost int64) {
 		case r.leaving:
 			p.unsettled = append(p.unsettled, r)
 		case r.offset >= p.acked && s.wasUnlisted(p.name, dir): // recovery keeps such a log's gaps, and reports them
+			s.mustVouch = s.mustVouch && (log == nil || r.offset >= log.LogEnd())
 		case !cameBack && len(found) > 0 && r.offset < found[len(found)-1].offset:
 			s.fail("%s lacks offset %d, but has later ones", p.name, r.offset)
 		case r.offset < p.acked:

@@ -271,3 +271,17 @@ func TestCopiesThatSeemWithdrawnDoNotComeBack(t *testing.T) {
 		})
 	}
 }
+
+// The second run finds a topic id whose name is not synced, so its own copies do not say that the log is new.
+func TestLogStaysNewWhileTheCopiesOfAnEarlierRunSaySo(t *testing.T) {
+	m := newMachine(t)
+	log := m.newLog("t-0")
+	m.append(log, "one")
+	m.cutPower()
+	log.isNew = false
+	m.mustReopen(log)
+	m.append(log, "two")
+	m.cutPower()
+	m.wantSegment(log, 0, "onetwo")
+	m.wantWhole(Synced{"t-0": 6})
+}

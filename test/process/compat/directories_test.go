@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/storage/journal"
 	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
@@ -86,7 +87,7 @@ func (c *cluster) folders(t *testing.T) (folders []string) {
 		entries, err := os.ReadDir(dir)
 		check(t, err)
 		for _, entry := range entries {
-			if entry.IsDir() {
+			if entry.IsDir() && entry.Name() != journal.GuardFolder {
 				folders = append(folders, filepath.Join(dir, entry.Name()))
 			}
 		}
