@@ -381,3 +381,27 @@ func TestCheckpointWaitsUntilTheLogsAreLoaded(t *testing.T) {
 		t.Error("no checkpoint has run after the logs were opened")
 	}
 }
+
+func TestFullDiskDoesNotCostTheLongerOfTwoDuplicates(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	old, _ := n.create(tp("t", 0), idOfA)
+	moved, _, err := n.set.Create(tp("t", 0), old.TopicID(), n.set.Dirs()[1].ID, true)
+	noError(t, err)
+	n.append(moved, "one")
+	noError(t, old.Flush(-1), moved.Flush(-1))
+	n.set.SyncNames()
+	n.powerOff()
+	noError(t, n.disk.Rename(moved.Dir(), "/b/t-0"))
+	n.fs.Set(errfs.Rule{Op: errfs.Rename, Path: "t-0", Err: syscall.ENOSPC})
+	o := n.options()
+	o.Clock = &taskClock{Manual: n.clock} // opens the shorter log first
+	set := n.startWith(o)
+	n.fs.Set()
+	set.Tick(n.clock.Now())
+	log, _ := set.Log(tp("t", 0))
+	if log == nil || log.Dir() != "/b/t-0" || len(set.Failures()) > 0 {
+		t.Fatalf("the longer log is not in use\n%s", &n.log)
+	}
+	n.append(log, "two")
+}

@@ -28,6 +28,7 @@ type modelPartition struct {
 	// back, until a record from settledAt on is acknowledged.
 	unsettled []modelRecord
 	settledAt int64
+	hasGap    bool // a recovery has kept one, which later starts report again
 	promoted  bool // its open files have the names of a move's copy
 
 	// deleted has the records of the logs that were deleted. Those may come back until the names are synced.
@@ -141,13 +142,14 @@ func (s *simulation) checkPartition(p *modelPartition) (lost int64) {
 		case r.leaving:
 			p.unsettled = append(p.unsettled, r)
 		case r.offset >= p.acked && s.wasUnlisted(p.name, dir): // recovery keeps such a log's gaps, and reports them
-			s.mustVouch = s.mustVouch && (log == nil || r.offset >= log.LogEnd())
+			p.hasGap = p.hasGap || log != nil && r.offset < log.LogEnd()
 		case !cameBack && len(found) > 0 && r.offset < found[len(found)-1].offset:
 			s.fail("%s lacks offset %d, but has later ones", p.name, r.offset)
 		case r.offset < p.acked:
 			lost = r.offset
 		}
 	}
+	s.mustVouch = s.mustVouch && !p.hasGap
 	if log == nil {
 		p.forget()
 		return lost
@@ -168,7 +170,7 @@ func (s *simulation) wasUnlisted(name checkpoint.TopicPartition, dir *Dir) bool 
 
 func (p *modelPartition) forget() {
 	p.deleted = slices.Concat(p.deleted, p.records, p.unsettled)
-	p.unsettled = nil
+	p.unsettled, p.hasGap = nil, false
 	p.log, p.id, p.records, p.acked, p.committed = nil, uuid.Zero, nil, 0, 0
 }
 

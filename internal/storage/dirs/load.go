@@ -346,7 +346,15 @@ func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 		"dir", other.log.Dir(), "end", other.log.LogEnd(), "other", e.log.Dir(), "other_log_end", e.log.LogEnd())
 	if err := e.log.Rename(storage.Stray, s.o.Rand); err != nil {
 		e.log.Abandon()
-		return fmt.Errorf("keeping the log in %s as stray: %w", e.dir.Path, e.dir.judge(err))
+		err = fmt.Errorf("keeping the log in %s as stray: %w", e.dir.Path, e.dir.judge(err))
+		if e.log == log {
+			return err
+		}
+		// The failure is that of the other log. A retry for this one would take it for a duplicate of itself.
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.failures = append(s.failures, Failure{f.p, e.dir, e.log.Dir(), err})
+		return nil
 	}
 	return e.dir.retired(f.p, e.log, storage.Stray)
 }
