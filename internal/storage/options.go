@@ -54,8 +54,6 @@ type Options struct {
 	SaveLogStart func(start int64) error
 	// Deleting is called before segment files are deleted, with the ClosedSegments that remain. An error keeps the files. May be nil.
 	Deleting func(remaining []int64) error
-	// SettingAside is called before recovery takes intact records out of the log. An error keeps them. May be nil.
-	SettingAside func() error
 	// Buffers is scratch memory shared by all logs; nil: this log has its own.
 	Buffers *segment.Buffers
 

@@ -70,11 +70,6 @@ func (ld *loader) setAsideTail(s *segment.Segment, from, to int64) error {
 
 // keepFile lets create make a segment file outside the log, and makes its name durable.
 func (ld *loader) keepFile(base int64, create func(path string) error) error {
-	if ld.o.SettingAside != nil {
-		if err := ld.o.SettingAside(); err != nil {
-			return err
-		}
-	}
 	path, err := ld.strayPath(base)
 	if err == nil {
 		err = create(path)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/metalog"
 )
 
 // With synced writes, any two of three nodes recover from power cuts by themselves, and lose nothing.
@@ -48,10 +47,6 @@ func (w *World) loseMachine() {
 	if w.err != nil || len(parts) == 0 {
 		return
 	}
-	oldStrays := map[int32][]string{}
-	for _, n := range w.nodes {
-		oldStrays[n.id] = n.listStrays()
-	}
 	if w.dice.IntN(2) == 0 {
 		w.failOverTwice(parts[w.dice.IntN(len(parts))])
 	}
@@ -70,23 +65,11 @@ func (w *World) loseMachine() {
 			return !w.node(id).serving()
 		})
 	}
-	// A broker whose recovery has set intact records aside cannot vouch for the committed ones.
-	vouches := func(id int32) bool {
-		isNew := func(folder string) bool { return !slices.Contains(oldStrays[id], folder) }
-		return !slices.ContainsFunc(w.node(id).listStrays(), isNew)
-	}
-	isOverdue := func(t *truth) bool {
-		return waits(t) && !slices.ContainsFunc(survivors, func(n *node) bool { return !vouches(n.id) })
-	}
-	isSettled := func() bool { return !slices.ContainsFunc(parts, isOverdue) }
+	isSettled := func() bool { return !slices.ContainsFunc(parts, waits) }
 	if !w.await(isSettled, "flushed replicas wait for a lost machine") {
 		return
 	}
-	if !slices.ContainsFunc(parts, waits) {
-		w.count.Events.add("machines lost after flushed writes")
-	} else {
-		w.count.Events.add("lost machines brought back, because a recovery set records aside")
-	}
+	w.count.Events.add("machines lost after flushed writes")
 	absent.restartIn(absent.downtime())
 	w.awaitFullISRs()
 	w.restoreSnapshot()
@@ -173,18 +156,4 @@ func (w *World) restoreSnapshot() {
 		n.restartIn(w.between(0, 15))
 	}
 	w.awaitFullISRs()
-}
-
-// listStrays returns the folders in which a node has set records of topics aside.
-func (n *node) listStrays() (folders []string) {
-	for _, dir := range n.logDirs() {
-		entries, err := n.disk.ReadDir(dir)
-		n.w.must(err)
-		for _, e := range entries {
-			if strings.HasSuffix(e.Name(), "-stray") && !strings.HasPrefix(e.Name(), metalog.PartitionDir) {
-				folders = append(folders, e.Name())
-			}
-		}
-	}
-	return folders
 }

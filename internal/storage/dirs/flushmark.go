@@ -223,9 +223,10 @@ func (d *Dir) removeFlushMark() error {
 	return d.o.FS.SyncDir(d.Path)
 }
 
-// removeOpenFlushMark follows the loss of the journal, which does not matter if the mark is closed.
+// removeOpenFlushMark follows a loss in the journal. A start that finds a closed mark expects no journal.
 func (d *Dir) removeOpenFlushMark() error {
-	if d.readFlushMark().closed {
+	isStarting := d.journal.Load() == nil
+	if isStarting && d.readFlushMark().closed {
 		return nil
 	}
 	return d.removeFlushMark()

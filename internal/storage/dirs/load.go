@@ -397,7 +397,6 @@ func (d *Dir) logOptions(p checkpoint.TopicPartition, path string) storage.Optio
 	o.Gate, o.Journal = d.gate, d.journal.Load()
 	o.Lowered = func(point int64) error { return d.joinLowered(p, point) }
 	o.SaveLogStart = func(start int64) error { return d.saveLogStart(p, start) }
-	o.SettingAside = func() error { return d.removeFlushMarkOf(p.Topic) }
 	o.Deleting = func(remaining []int64) error { return d.withdrawListings(p, remaining) }
 	return o
 }

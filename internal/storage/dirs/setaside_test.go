@@ -84,9 +84,9 @@ func TestRecoveryKeepsIntactBatchesBehindADamagedOne(t *testing.T) {
 			n.write("/a"+firstSegment, string(raw))
 			n.set.MarkFlushed(7)
 			n.recoversTo(int64(c.batch))
-			mayBeTornWrite := c.keptFrom == 4
-			if got := slices.Contains(n.ls("/a"), flushMarkFile); got != mayBeTornWrite {
-				t.Errorf("the directory claims to have every record: %t, want %t", got, mayBeTornWrite)
+			// No record was synced, so a power cut may have torn any of them.
+			if !slices.Contains(n.ls("/a"), flushMarkFile) {
+				t.Error("a torn write has cost the flush mark")
 			}
 			if got, want := strings.Join(n.strayFiles("/a"), ""), string(raw[c.keptFrom*one:]); got != want {
 				t.Errorf("set aside: %q, want %q", got, want)
