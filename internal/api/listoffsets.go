@@ -280,6 +280,11 @@ func describeCopyEnd(r *partition.Replica, end storage.TimestampOffset) storage.
 	if r.Log().Audit(current).Findings.Has(audit.MissingPrefix) {
 		end.Timestamp = meaning.MissingPrefix
 	}
+	// A former leader that has appended nothing still knows its epoch. That outranks other logs only if it has
+	// committed all that it inherited. Otherwise a later leader may have committed records that it lacks.
+	if recordEpoch, known := r.Log().EpochAt(end.Offset - 1); known && r.Log().HighWatermark() < end.Offset {
+		end.LeaderEpoch = recordEpoch
+	}
 	return end
 }
 

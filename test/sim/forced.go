@@ -80,6 +80,9 @@ func (l *ledger) isCovered(other logend.End) bool {
 		if epoch, ok := log.EpochAt(end.Offset); ok {
 			end.Epoch = epoch
 		}
+		if epoch, ok := log.EpochAt(end.Offset - 1); ok && log.HighWatermark() < end.Offset {
+			end.Epoch = epoch
+		}
 		return end.Covers(other)
 	})
 }

@@ -14,8 +14,10 @@ import (
 func (n *node) drawJournalPace() journal.Pace {
 	dice := n.w.random()
 	return journal.Pace{
-		Bytes: oneOf[int64](dice, 1<<10, 4<<10, 16<<10, 32<<10),
-		Age:   oneOf(dice, 300*time.Millisecond, 2*time.Second, time.Minute),
+		Bytes:     oneOf[int64](dice, 1<<10, 4<<10, 16<<10, 32<<10),
+		ManyLogs:  1,
+		LargeTail: oneOf[int64](dice, 0, 200),
+		Age:       oneOf(dice, 300*time.Millisecond, 2*time.Second, time.Minute),
 	}
 }
 
