@@ -30,7 +30,7 @@ const (
 	allRecords                   // like wholeLog, but without what recovery can rebuild
 )
 
-// FlushesEveryRecord reports whether flush.messages is 1.
+// FlushesEveryRecord reports whether each record is synced before it is acknowledged.
 func (l *Log) FlushesEveryRecord() bool { return l.cfg.Load().FlushMessages == 1 }
 
 // CommitLimit is the offset from which this replica's records must not count as stored: the first that a power cut can take if

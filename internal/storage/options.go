@@ -67,14 +67,14 @@ type Evidence struct {
 	RecoveryPoint int64
 	LogStart      int64
 	// SyncedEnd is an offset below which the records are known to be on disk, perhaps only in the journal.
-	// Recovery still checks them, but they are not written again; see unsynced.go.
+	// Recovery still checks them, but leaves their rewrite to the journal's checkpoint; see unsynced.go.
 	SyncedEnd int64
 	// LogStartCopy is the log start in the checksummed copy of its checkpoint; 0 when unknown.
 	LogStartCopy int64
 	// Unlisted means that the recovery point checkpoint has no entry for the log, which may have been copied here with gaps
 	// that compaction left.
 	Unlisted bool
-	// RanUnderWeir means that the directory holds the hints of a running Weir. Weir stores the recovery point before it
+	// RanUnderWeir means that the directory holds the inventory of a running Weir. Weir stores the recovery point before it
 	// compacts, and a follower keeps gaps within its segments, so compaction cannot explain a gap above that point.
 	RanUnderWeir bool
 	// CheckpointLost means that the recovery point checkpoint is missing or unreadable. Any segment may then have been
@@ -125,7 +125,7 @@ type Append struct {
 	AfterGap bool
 	// Refusal, if set, is returned in place of writing the batch. A retry of a stored batch is still a duplicate.
 	Refusal error
-	// DeferSync leaves the fsync of flush.messages=1 to the caller, which must acknowledge nothing beyond CommitLimit; see SyncRecords.
+	// DeferSync leaves the sync to the caller, which must acknowledge nothing beyond CommitLimit; see SyncRecords.
 	DeferSync bool
 	// FromSource is set by the leader of a mirror. See GrowthError.
 	FromSource bool

@@ -125,7 +125,7 @@ func (s *producerScript) run(command string) string {
 		err = s.log.Flush(-1)
 	case "corrupt":
 		err = vfs.WriteFileAtomic(s.fs, fmt.Sprintf("%s/%020d.snapshot", testDir, at), []byte{0, 1, 2})
-	case "close", "crash", "kill":
+	case "close", "crash":
 		if verb == "close" {
 			s.check(s.log.Close())
 		} else {

@@ -50,7 +50,7 @@ type Settings struct {
 	Strict       strictness
 	Flushed      bool   // every topic flushes every record, as by default
 	OptOut       optOut // how the others turn that off, if the safe topic keeps it
-	Cores        int    // what a broker sizes its fetchers, cleaners and files of extents for
+	Cores        int    // what a broker sizes its fetchers and cleaners for
 	SmallFetches bool   // replica.fetch.max.bytes is so small that busy partitions move to the bulk lane
 
 	Refuses       bool // the port of a dead broker refuses connections, so that it is fenced at once

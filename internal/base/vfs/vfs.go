@@ -54,9 +54,9 @@ type FS interface {
 	// took a Lock in dir. For many files it is far cheaper than to sync each. An error says nothing about the caller's
 	// files, because it may be another program's, or the volume may offer no such sync. The caller then syncs each file.
 	SyncVolume(dir string) error
-	// Session names the time for which what was written below dir stays readable although it was not synced: until the
-	// machine stops or the volume is unmounted. Two equal answers, one before a process died and one after, say that no
-	// write of that process was lost. "" where that cannot be told, as on a volume of another machine.
+	// Session names the time for which dir stays mounted on this machine. If it has the same name before a process
+	// died and after, holding the directory's lock proves that this process is gone. It is "" where that cannot be
+	// told, as on a volume of another machine.
 	// A session may have several names, one on each line, of which any suffices. The first is the one to store.
 	Session(dir string) (string, error)
 	// Lock creates the file when needed and takes a write lock on it that also excludes a JVM's FileChannel.lock.

@@ -10,7 +10,7 @@ import (
 // SyncVolume is unsupported, because sync(2) neither waits for the device nor reports errors. Callers sync each file instead.
 func (osFS) SyncVolume(string) error { return errors.ErrUnsupported }
 
-// Session is always unknown, so every unclean stop is recovered like a power cut.
+// Session is always unknown, so a killed broker waits for its old session with the controller to end.
 func (osFS) Session(dir string) (string, error) {
 	_, err := os.Stat(dir)
 	return "", err

@@ -16,7 +16,8 @@ import (
 //
 //   - The most complete eligible log wins.
 //   - A log from outside wins only if it continues that log, and so cannot replace any of its records.
-//   - Other replicas are awaited for a session timeout at most. Those that are down are not awaited if two logs agree.
+//   - Other replicas are awaited for a session timeout at most. Those that are down are not awaited if at least
+//     two have reported, and all of those end in the same leader epoch.
 //
 // The highest leader epoch alone would be the wrong measure. Suppose that broker 1 stores x in epoch 1, which broker 3
 // copies. Broker 2 stores y at that offset in epoch 2, and fails. Broker 3 leads in epoch 3, commits x, and appends

@@ -209,7 +209,7 @@ func (r *Replica) CheckMinISR() error {
 	return r.notEnoughLocked(false)
 }
 
-// Tell lets the watchers know that there is more to read, and starts the sync that flush.messages=1 asks for.
+// Tell lets the watchers know that there is more to read, and starts the sync of a log that syncs every record.
 func (r *Replica) Tell() {
 	if r.Log().AwaitsFlush() {
 		r.syncer.request(r)

@@ -12,7 +12,7 @@ import (
 	"weir/internal/storage/journal"
 )
 
-// With flush.messages=1, only an append with AcksLeader waits for its sync. Otherwise a leader leaves that to the
+// In a synced log, only an append with AcksLeader waits for its sync. Otherwise a leader leaves that to the
 // Syncer, and holds back the high watermark. A follower calls SyncAll before it fetches again, because a fetch
 // acknowledges its log.
 //

@@ -53,6 +53,9 @@ func (f Findings) OnlyPrefix() bool {
 	return len(f) > 0 && !slices.ContainsFunc(f, func(one Finding) bool { return one.Kind != MissingPrefix })
 }
 
+// AffectsTail reports whether the newest records may be missing. A missing prefix says nothing about those.
+func (f Findings) AffectsTail() bool { return len(f) > 0 && !f.OnlyPrefix() }
+
 // Permanent returns the findings that following a leader does not resolve. Fetching only changes the end of a log.
 func (f Findings) Permanent() Findings {
 	return slices.DeleteFunc(slices.Clone(f), func(one Finding) bool { return one.Kind == ShortTail || one.Kind == Diverged })

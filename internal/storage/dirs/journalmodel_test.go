@@ -101,8 +101,6 @@ func (s *simulation) checkStart(e excuses) {
 		s.fail("the directories vouch for their logs, although a journal is outdated or damaged")
 	case vouches:
 		s.note("vouched")
-	case s.setAside: // whole batches after a torn one look like damage
-		s.mustVouch = false
 	case s.mustVouch:
 		s.fail("the directories do not vouch for their logs, although nothing is lost")
 	}

@@ -74,7 +74,6 @@ type simulation struct {
 	parts     []*modelPartition
 	mustVouch bool
 	unmarked  bool // this start has removed a flush mark
-	setAside  bool // its recovery has set records aside
 	serial    int
 
 	faults
@@ -97,15 +96,13 @@ func (c *taskClock) Until(ready func() bool) {
 	}
 }
 
-// watchedLog notes when recovery sets records aside.
+// watchedLog drops the messages of a run that is not verbose.
 type watchedLog struct {
 	slog.Handler
 	s *simulation
 }
 
 func (w watchedLog) Handle(ctx context.Context, r slog.Record) error {
-	w.s.setAside = w.s.setAside || strings.HasPrefix(r.Message, "recovery has set records aside") ||
-		strings.HasPrefix(r.Message, "no disk space for a copy of the records behind")
 	if !w.s.verbose {
 		return nil
 	}
@@ -170,7 +167,7 @@ func (s *simulation) restart(e excuses) {
 func (s *simulation) boot(e *excuses) {
 	s.note("start")
 	s.dead, s.syncFailed, s.refusedFile = false, false, ""
-	s.unmarked, s.setAside = false, false
+	s.unmarked = false
 	s.fs = errfs.Wrap(memfs.Limited{FS: s.disk, VolumeOf: s.findVolume})
 	s.fs.Intercept = s.intercept
 	o := s.options()

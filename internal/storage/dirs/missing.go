@@ -12,8 +12,7 @@ import (
 // checkComplete removes the flush mark if a log that has just been opened may lack records that it had on disk.
 func (l *loading) checkComplete(p checkpoint.TopicPartition, log *storage.Log) error {
 	findings := log.Audit(math.MaxInt32).Findings
-	// A missing prefix says nothing about the newest records.
-	if log.LogEnd() >= l.highs[p] && (len(findings) == 0 || findings.OnlyPrefix()) {
+	if log.LogEnd() >= l.highs[p] && !findings.AffectsTail() {
 		return nil
 	}
 	l.dir.log.Warn("a log has less than before the last stop", "partition", p.String(), "dir", l.dir.Path,

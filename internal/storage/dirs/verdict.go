@@ -93,8 +93,7 @@ func (l *loading) loss(p checkpoint.TopicPartition, end int64) error {
 	now := int64(0)
 	if log, dir := l.set.Log(p); log != nil {
 		findings := log.Audit(math.MaxInt32).Findings
-		// A missing prefix says nothing about the tail, or about other logs.
-		if dir == l.dir && len(findings) > 0 && !findings.OnlyPrefix() {
+		if dir == l.dir && findings.AffectsTail() {
 			return fmt.Errorf("%s: %s", p, findings)
 		}
 		now = log.LogEnd()

@@ -11,7 +11,7 @@ import (
 )
 
 // After an unclean stop the files stay as they are, so the next start can replay them again. They take no more entries.
-// Each log's replay is a member of them in the log's place, and so they end like any others:
+// A log's replay stands in for it as a member of those files, so they are released like any others:
 //
 //   - A checkpoint flushes the log, or the replay syncs the files itself if the log could not be opened.
 //   - A void for the log also voids the copies of its replay.
@@ -203,7 +203,7 @@ func (j *Journal) Recover(folder string, log Log, open func(Replayed) error) err
 		return err
 	}
 	replayed := Replayed{HasCopies: true, Flushed: r.flushed, End: r.end}
-	if r.mismatch {
+	if r.mismatch { // no copy can be trusted, so the log voids them all
 		replayed.Flushed, replayed.End = 0, math.MaxInt64
 	}
 	j.old.mu.Lock()

@@ -46,7 +46,7 @@ func (j *Journal) start() (Synced, error) {
 		return nil, err
 	}
 	if !isWhole {
-		return nil, settleDamage(o, found, logs)
+		return nil, retireFiles(o, found, logs)
 	}
 	if err := logs.reportMismatches(o); err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func readHeader(f vfs.File) (*foundFile, error) {
 	return &foundFile{path: f.Name(), header: h, valid: valid, size: info.Size()}, nil
 }
 
-// replayFiles reports whether both files exist, and are undamaged.
+// replayFiles writes the copies back, and reports whether both files exist, and are undamaged.
 func replayFiles(o *Options, found []*foundFile) (logs replays, isWhole bool, err error) {
 	// One released file is left by a stop between the creation or the removal of the two.
 	if len(found) == 0 || len(found) == 1 && found[0].valid && found[0].generation == 0 {
@@ -143,9 +143,9 @@ func replayFiles(o *Options, found []*foundFile) (logs replays, isWhole bool, er
 	return logs, !damaged, nil
 }
 
-// settleDamage syncs what is left of a damaged journal, and removes its files. They cannot be kept, because the next
-// start would find the same damage, or none once a missing file has been created again.
-func settleDamage(o *Options, found []*foundFile, logs replays) error {
+// retireFiles handles a journal that is absent or damaged. It syncs what is left, and removes the files. The next
+// start would otherwise find the same damage, or none once a missing file has been created again.
+func retireFiles(o *Options, found []*foundFile, logs replays) error {
 	if err := o.Incomplete(); err != nil {
 		return err
 	}

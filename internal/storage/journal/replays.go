@@ -62,7 +62,8 @@ func (all replays) finishShort(o *Options) error {
 func (all replays) reportMismatches(o *Options) error {
 	hasAny := false
 	for _, r := range all {
-		hasAny, r.reported = hasAny || r.mismatch, r.mismatch
+		hasAny = hasAny || r.mismatch
+		r.reported = r.mismatch
 	}
 	if !hasAny {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"weir/internal/base/vfs"
 )
 
-// earlierBoot replaces the boot id and inode in a fixture's hint files. A restored node therefore recovers as after a power cut.
+// earlierBoot replaces the boot id and inode in a fixture's hint files.
 const earlierBoot = "an earlier boot"
 
 // bootSession returns the name of this boot that the release stores.
