@@ -202,6 +202,11 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 		"last", p.LastKnownELR, "partition_epoch", p.PartitionEpoch, "recovering", p.Recovering)
 	was := t.newest
 	t.newest = p
+	// An election must not leave replicas eligible that will miss the next commits.
+	if p.Leader >= 0 && was.Leader < 0 && c.w.set.MinISR == 1 && c.w.set.Sites == "" && t.topic == safeTopic &&
+		len(p.ELR) > 0 {
+		c.w.fail("%s: at offset %d the ELR is %v, although %d can commit alone", t.name, at, p.ELR, p.Leader)
+	}
 	c.w.checkDrainedISR(t)
 	if !slices.Equal(was.ISR, p.ISR) {
 		t.isrChanges++

@@ -359,12 +359,13 @@ func (c *Core) electSoon(s Step, recs []records.Versioned) {
 }
 
 // clearELR follows each changed min.insync.replicas or rule about racks with the record that forgets the eligible leaders
-// chosen under the old one.
+// chosen under the old one. Partitions without a leader get theirs back.
 func clearELR(img *image.Image, recs []records.Versioned) []records.Versioned {
 	if !img.Features().ELR() {
 		return nil
 	}
 	var out []records.Versioned
+	cleared := map[string]bool{} // "" stands for all topics
 	for _, v := range recs {
 		r, ok := v.Record.(*records.ConfigRecord)
 		if !ok || r.Name != keyMinISR && !isRackKey(r.Name) {
@@ -375,8 +376,28 @@ func clearELR(img *image.Image, recs []records.Versioned) []records.Versioned {
 			clear.TopicName = r.ResourceName
 		}
 		out = append(out, records.Versioned{Record: &clear})
+		cleared[clear.TopicName] = true
 	}
-	return out
+	if len(out) == 0 {
+		return nil
+	}
+	return append(out, restoreELRs(img, cleared)...)
+}
+
+// restoreELRs undoes the clearing for partitions without a leader. They have committed nothing under the new setting,
+// and only their ELR shows which logs are complete.
+func restoreELRs(img *image.Image, cleared map[string]bool) (recs []records.Versioned) {
+	for id, p := range img.Leaderless() {
+		t, _ := img.TopicByID(id.Topic)
+		if len(p.ISR) > 0 || len(p.ELR) == 0 || !cleared[""] && !cleared[t.Name] {
+			continue
+		}
+		r := records.NewPartitionChangeRecord()
+		r.TopicID, r.PartitionID = id.Topic, id.Partition
+		r.EligibleLeaderReplicas, r.LastKnownELR = p.ELR, p.LastKnownELR
+		recs = append(recs, records.Versioned{Record: &r, Version: img.Features().PartitionVersion()})
+	}
+	return recs
 }
 
 // exists refuses to configure what is not there.

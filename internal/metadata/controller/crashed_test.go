@@ -65,9 +65,10 @@ func TestAnyTwoOfThreeRecoverAtOnce(t *testing.T) {
 
 func TestCrashedReplicaKeepsItsPlace(t *testing.T) {
 	for name, meanwhile := range map[string]func(e *recoveryEnv){
-		"new controller": func(e *recoveryEnv) { e.do("failover") },
-		"second crash":   func(e *recoveryEnv) { e.do("dead brokers=2"); e.startFlushed(2) },
-		"other settings": func(e *recoveryEnv) { e.do("alter topic name=t\nset retention.ms=1") },
+		"new controller":  func(e *recoveryEnv) { e.do("failover") },
+		"second crash":    func(e *recoveryEnv) { e.do("dead brokers=2"); e.startFlushed(2) },
+		"another minimum": func(e *recoveryEnv) { e.do(setMinISR(3), setMinISR(2)) },
+		"other settings":  func(e *recoveryEnv) { e.do("alter topic name=t\nset retention.ms=1") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newBlackout(t, 1, 2, 3)
@@ -170,6 +171,19 @@ func TestLastReplicaLeadsAloneAfterACrash(t *testing.T) {
 			}
 			e.expectClean(2*recoveryCheckMs, 2)
 		})
+	}
+}
+
+func TestNobodyStaysEligibleBesideALeaderThatCommitsAlone(t *testing.T) {
+	for minimum, want := range map[int]int32{1: -1, 2: 3} {
+		e := newRecoveryEnv(t, "")
+		e.do("create t assign0=(1,2,3)", setMinISR(minimum), "dead brokers=2", "dead brokers=1", "dead brokers=3")
+		e.holds(2, 0, 11)
+		e.holds(3, 0, 10)
+		e.startFlushed(2, 3)
+		e.expectClean(recoveryCheckMs, 2)
+		e.do("dead brokers=2")
+		e.expect(longMs, want)
 	}
 }
 

@@ -129,8 +129,7 @@ func (c *Core) adjustMinimum(img *image.Image, t *image.Topic, cluster clusterMi
 		return []records.Versioned{image.ConfigRecord(res, keyMinISR, usual)}
 	}
 	isLarge := func(p *image.Partition) bool { return !isSmall(p) }
-	// A partition without an ISR needs its ELR to elect a leader. To keep that ELR under a minimum of 1 is not safe
-	// either: an election leaves the other members in it, and the new leader would commit without them.
+	// During an outage, a minimum of 1 would let the first replica that returns commit alone.
 	if !cluster.mayLower(t.Name, stored) || hasPartition(t, isLarge) || hasPartition(t, hasEmptyISR) {
 		return nil
 	}

@@ -51,13 +51,7 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 	if n.IsReassigning() && !t.holdMove && moveFinished(n) && keepsRacks(rule, n) && c.keepsLeader(img, n) {
 		n.Replicas, n.ISR, n.Adding, n.Removing = without(n.Replicas, n.Removing...), without(n.ISR, n.Removing...), nil, nil
 	}
-	n.ELR = nil
-	if len(n.ISR) == 0 || hasELR && len(n.ISR) < c.minISR(img, topic) {
-		n.ELR = t.reserve()
-	} else if hasELR && !rule.Accepts(n.ISR) && keepsRule(img, n.ISR) {
-		// Only the controller removes a rack, so the leader learns of that from an image that also has the rule.
-		n.ELR = slices.DeleteFunc(t.reserve(), func(id int32) bool { return !rule.Adds(id, n.ISR) })
-	}
+	n.ELR = t.listELR(rule)
 
 	if t.onlyFirst && !t.suitable(p.Replicas[0]) {
 		return records.Versioned{}, false
@@ -68,7 +62,8 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 	case elected && !clean:
 		n.ISR, n.ELR, n.Recovering = []int32{leader}, nil, true
 	case elected && !slices.Contains(n.ISR, leader):
-		n.ISR, n.ELR = []int32{leader}, without(n.ELR, leader)
+		n.ISR = []int32{leader}
+		n.ELR = t.listELR(rule) // none, if the new leader can commit alone
 	case len(n.ISR) == 0 && !hasELR:
 		n.ISR = p.ISR
 	}
@@ -77,6 +72,19 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 		n.ELR = nil
 	}
 	return t.record(i, elected && !clean)
+}
+
+// listELR returns the replicas without which the next ISR cannot commit, of those that have every committed record.
+func (t *transition) listELR(rule racks.Rule) []int32 {
+	isr, hasELR := t.next.ISR, t.features.ELR()
+	switch {
+	case len(isr) == 0 || hasELR && len(isr) < t.core.minISR(t.img, t.topic):
+		return t.reserve()
+	case hasELR && !rule.Accepts(isr) && keepsRule(t.img, isr):
+		// Only the controller removes a rack, so the leader learns of that from an image that also has the rule.
+		return slices.DeleteFunc(t.reserve(), func(id int32) bool { return !rule.Adds(id, isr) })
+	}
+	return nil
 }
 
 // moveFinished reports whether a reassignment has nothing left to wait for.
