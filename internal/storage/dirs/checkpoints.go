@@ -207,7 +207,6 @@ func (d *Dir) close(logs []*storage.Log, brokerEpoch int64, broken bool) error {
 		}
 	}
 	if err == nil {
-		d.reviseFlushMark(func(m *flushMark) { m.closed = true })
 		err = d.removeJournal()
 	}
 	if err == nil {

@@ -95,6 +95,11 @@ func (l *loading) find() error {
 		return err
 	}
 	l.recovery, l.pointsLost = l.readOffsets(checkpoint.RecoveryPointFile, "every log is recovered from its start")
+	if l.pointsLost { // nothing would show that logs are gone too
+		if err := d.removeFlushMark(); err != nil {
+			return err
+		}
+	}
 	l.starts, _ = l.readOffsets(checkpoint.LogStartFile, "logs start at their first segment")
 	l.highs, _ = l.readOffsets(checkpoint.HighWatermarkFile, "high watermarks start at the log start")
 	d.writeMu.Lock()

@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/topicset"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
 )
 
 const flushMarkFile = ".weir-flushed"
@@ -112,7 +113,9 @@ func (s *Set) FlushedTopics(last Registration) topicset.Set {
 	loads := s.loads
 	var unchecked []string
 	for _, f := range s.failures {
-		unchecked = append(unchecked, f.Partition.Topic)
+		if !storage.Transient(f.Err) { // a log that lacks only space keeps its records in the journal
+			unchecked = append(unchecked, f.Partition.Topic)
+		}
 	}
 	s.mu.Unlock()
 	isAbsent := func(id uuid.UUID) bool {
@@ -223,10 +226,9 @@ func (d *Dir) removeFlushMark() error {
 	return d.o.FS.SyncDir(d.Path)
 }
 
-// removeOpenFlushMark follows a loss in the journal. A start that finds a closed mark expects no journal.
+// removeOpenFlushMark follows a loss in the journal, which does not matter if the mark is closed.
 func (d *Dir) removeOpenFlushMark() error {
-	isStarting := d.journal.Load() == nil
-	if isStarting && d.readFlushMark().closed {
+	if d.readFlushMark().closed {
 		return nil
 	}
 	return d.removeFlushMark()

@@ -43,7 +43,12 @@ func TestLossIsKnownUntilTheBrokerRegisters(t *testing.T) {
 	}{
 		"nothing is lost": {"u", func(*node) {}, true, 0},
 		// It may have been deleted on purpose, which only the broker can tell.
-		"a folder is gone":            {"u", func(n *node) { noError(t, n.disk.RemoveAll("/b/t-1")) }, true, 1},
+		"a folder is gone": {"u", func(n *node) { noError(t, n.disk.RemoveAll("/b/t-1")) }, true, 1},
+		"the disk is emptied": {"u", func(n *node) {
+			for _, name := range []string{"t-1", checkpoint.RecoveryPointFile, checkpoint.HighWatermarkFile} {
+				noError(t, n.disk.RemoveAll("/b/"+name))
+			}
+		}, false, 0},
 		"a log is emptied":            {"u", emptyLog, false, 0},
 		"an unflushed log is emptied": {"t", emptyLog, true, 0},
 		"a log cannot be opened": {"u", func(n *node) {

@@ -148,8 +148,13 @@ func (d *Dir) stopJournal() {
 
 // removeJournal follows the clean closing of all logs.
 func (d *Dir) removeJournal() error {
-	if j := d.journal.Load(); j != nil {
-		return j.Remove()
+	j := d.journal.Load()
+	if j == nil {
+		return nil
 	}
-	return nil
+	if err := j.FlushInherited(); err != nil {
+		return err
+	}
+	d.reviseFlushMark(func(m *flushMark) { m.closed = true })
+	return j.Remove()
 }

@@ -220,11 +220,15 @@ func TestLogThatAFullDiskKeptClosedOpensLater(t *testing.T) {
 	n := newNode(t)
 	n.start()
 	n.threeSegments()
+	n.set.MarkFlushed(7)
 	noError(t, n.set.Crash(), n.disk.Remove("/a/t-0/00000000000000000004.index"))
 	n.fs.Set(errfs.Rule{Op: errfs.Create, Path: "*.index", Err: syscall.ENOSPC})
 	s := n.start()
 	if s.Tick(n.clock.Now()); len(s.Failures()) != 1 {
 		t.Fatalf("failures: %v", s.Failures())
+	}
+	if marked := s.FlushedTopics(Registration{Epoch: 7, Dirs: []uuid.UUID{idOfA, idOfB}}); !marked.IsAll() {
+		t.Errorf("a lack of space has cost the replica its place: %v", marked)
 	}
 	n.fs.Set()
 	s.Tick(n.clock.Now().Add(maxRetryPause))

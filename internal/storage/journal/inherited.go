@@ -262,9 +262,9 @@ func (j *Journal) ListUnfinished() (folders []string) {
 	return folders
 }
 
-// flushInherited precedes the removal of the files, because a clean stop syncs only the logs that are open. Its chore
+// FlushInherited precedes the removal of the files, because a clean stop syncs only the logs that are open. Its chore
 // also waits for a round that is creating the files.
-func (j *Journal) flushInherited() error {
+func (j *Journal) FlushInherited() error {
 	var members []member
 	err := j.runChore(func() error {
 		if j.w.active != nil {

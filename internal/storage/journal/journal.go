@@ -288,7 +288,7 @@ func (j *Journal) Stop() {
 
 // Remove stops the journal and removes its files. All open logs must be synced. The caller syncs the directory.
 func (j *Journal) Remove() error {
-	err := j.flushInherited()
+	err := j.FlushInherited()
 	j.Stop()
 	if err != nil {
 		return err
