@@ -10,7 +10,7 @@ import (
 )
 
 // weirRelease is the number of this release. packaging/version reads this line.
-const weirRelease = "0.9.0"
+const weirRelease = "0.10.0"
 
 // version is set by the linker.
 var version string // lint: the linker can set nothing but a package variable
