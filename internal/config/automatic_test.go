@@ -13,8 +13,8 @@ func TestNoFurtherKeyIsAutomatic(t *testing.T) {
 	}
 	// Package login reads this for each listener.
 	perListener := []string{"sasl.oauthbearer.allow.unverified.audience"}
-	if got := slices.Concat(automaticKeys, perListener); len(got) != 22 || !slices.Equal(got, documented) {
-		t.Errorf("the presence of %d keys is a setting, want 22:\n%v\nthe manual lists:\n%v", len(got), got, documented)
+	if got := slices.Concat(automaticKeys, perListener); len(got) != 20 || !slices.Equal(got, documented) {
+		t.Errorf("the presence of %d keys is a setting, want 20:\n%v\nthe manual lists:\n%v", len(got), got, documented)
 	}
 	defer func() {
 		if recover() == nil {

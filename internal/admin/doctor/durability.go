@@ -80,19 +80,24 @@ func (c *Cluster) defaultsToBuiltInMinimum() bool {
 
 // uncommittedAcks reports brokers that acknowledge acks=1 before the commit.
 func uncommittedAcks(c *Cluster) []Finding {
-	return c.reportSwitchedOff("weir.acks.one.commit.enable", Finding{
-		Severity: Risk,
-		Why:      "the leader alone acknowledges acks=1, so any change of leader can lose acknowledged records",
+	title, commands := c.findSwitchedOff("weir.acks.one.commit.enable")
+	if commands == nil {
+		return nil
+	}
+	return []Finding{{
+		Severity: Risk, Title: title,
+		Why: "the leader alone acknowledges acks=1, so any change of leader can lose acknowledged records",
 		Cures: []Cure{{
-			What: "let acks=1 wait for the commit", Cost: "such writes take as long as those with acks=all",
+			What: "let acks=1 wait for the commit" + inParts(len(commands), maxCommands), Command: chain(commands),
+			Cost: "such writes take as long as those with acks=all",
 		}},
-	})
+	}}
 }
 
-// reportSwitchedOff completes a finding with the brokers on which a key is false, and its cure with the commands.
-func (c *Cluster) reportSwitchedOff(key string, f Finding) []Finding {
+// findSwitchedOff names the brokers on which a key is false, and returns the commands that make it true, or nil.
+func (c *Cluster) findSwitchedOff(key string) (title string, commands []string) {
 	var brokers []int32
-	commands := []string{c.setDefault(key + "=true")} // it overrides the files too, without a restart
+	commands = []string{c.setDefault(key + "=true")} // it overrides the files too, without a restart
 	for _, n := range c.NodeSettings {
 		s, known := n.Effective(key)
 		if !known || !n.Weir || !n.Broker || s.Value != "false" {
@@ -104,12 +109,9 @@ func (c *Cluster) reportSwitchedOff(key string, f Finding) []Finding {
 		}
 	}
 	if brokers == nil {
-		return nil
+		return "", nil
 	}
-	f.Title = key + "=false on " + nameNodes(inforce.Broker, brokers)
-	f.Cures[0].What += inParts(len(commands), maxCommands)
-	f.Cures[0].Command = chain(commands)
-	return []Finding{f}
+	return key + "=false on " + nameNodes(inforce.Broker, brokers), commands
 }
 
 // twoReplicas reports topics that acknowledge with one copy, although the cluster has brokers for a third replica.

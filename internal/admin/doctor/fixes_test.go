@@ -37,6 +37,10 @@ var troubles = []trouble{
 		},
 	},
 	{
+		name: "unsynced-broker", step: advice.Step{Finding: "sync.enable=false on broker", Fix: "let the brokers sync"},
+		cause: func(p *patient) { p.weir("configs --alter --broker 2 --add-config weir.sync.enable=false") },
+	},
+	{
 		name: "pair", step: advice.Step{Finding: "two replicas only: pair", Fix: "give each partition"},
 		cause: func(p *patient) { p.rig.Topic(p.name, "1:2", "min.insync.replicas=1") }, works: takesWrites,
 	},

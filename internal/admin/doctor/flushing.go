@@ -11,10 +11,17 @@ const (
 
 // syncsOffOnBrokers reports brokers whose topics are not synced, unless they have a setting of their own.
 func syncsOffOnBrokers(c *Cluster) []Finding {
-	return c.reportSwitchedOff(config.KeySync, Finding{
-		Severity: Advice, Why: config.SyncsOffRisk,
-		Cures: []Cure{{What: "turn syncs on", Cost: syncCost}},
-	})
+	title, commands := c.findSwitchedOff(config.KeySync)
+	if commands == nil {
+		return nil
+	}
+	return []Finding{{
+		Severity: Advice, Title: title, Why: config.SyncsOffRisk,
+		Cures: []Cure{{
+			What: "let the brokers sync every record" + inParts(len(commands), maxCommands), Command: chain(commands),
+			Cost: syncCost,
+		}},
+	}}
 }
 
 // syncsOffInTopics reports topics that have turned syncs off for themselves.
