@@ -11,6 +11,7 @@ import (
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/lifecycle"
+	"weir/internal/metadata/quorum"
 	"weir/internal/metadata/slowness"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
@@ -206,8 +207,10 @@ func (b *Broker) openLifecycle() {
 	b.lifecycle = lifecycle.New(adjust(b, lifecycle.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Incarnation: incarnation, Before: b.dirs.TakeOver(incarnation),
 		Endpoints: reachable(n.Advertised, b.clients), Rack: n.Rack,
-		Features: func() []image.FeatureRange { return append(b.listRegisteredFeatures(), b.listFileFeatures()...) },
-		Dirs:     ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.findPreviousEpoch,
+		Features: func() []image.FeatureRange {
+			return append(b.listRegisteredFeatures(), quorum.ListFileFeatures(b.o.Static)...)
+		},
+		Dirs: ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.findPreviousEpoch,
 		CheckJoin: b.checkRestorePlan,
 		Ports:     b.clients, AwaitsRecovery: b.awaitsRecovery,
 		Controller: b.quorum, Images: b.quorum.Images(),

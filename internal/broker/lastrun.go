@@ -10,6 +10,7 @@ import (
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
 )
@@ -20,18 +21,23 @@ import (
 // findPreviousEpoch returns the broker epoch of the last run if it stopped cleanly and no record of it is missing,
 // and otherwise -1.
 func (b *Broker) findPreviousEpoch() int64 {
-	img, self := b.image(), b.o.Node.NodeID
-	last, registered := img.Broker(self)
+	img := b.image()
+	last, registered := img.Broker(b.o.Node.NodeID)
 	if !registered {
 		return b.verdict.PreviousEpoch
 	}
+	return b.verdict.EpochFor(listUsedDirs(img, last))
+}
+
+// listUsedDirs returns the directories of a broker's last run.
+func listUsedDirs(img *image.Image, last *image.Broker) []uuid.UUID {
 	used := slices.Clone(last.Dirs)
-	for _, p := range img.PartitionsOn(self) { // the registration no longer lists a directory that has failed
-		if dir := p.Directory(self); !slices.Contains(used, dir) {
+	for _, p := range img.PartitionsOn(last.ID) { // the registration no longer lists a directory that has failed
+		if dir := p.Directory(last.ID); !slices.Contains(used, dir) {
 			used = append(used, dir)
 		}
 	}
-	return b.verdict.EpochFor(used)
+	return used
 }
 
 // checkRestorePlan fails if this broker and its cluster were not restored from a backup in the same way.
@@ -66,7 +72,7 @@ func (b *Broker) findMarkedTopics(img *image.Image) topicset.Set {
 	}
 	return b.dirs.FlushedTopics(dirs.Registration{
 		Epoch: last.Epoch, Incarnation: last.Incarnation, InControlledShutdown: last.InControlledShutdown,
-		Dirs: last.Dirs,
+		Dirs: last.Dirs, Used: listUsedDirs(img, last),
 	})
 }
 

@@ -18,7 +18,6 @@ import (
 	"weir/internal/coordinator/statetopics"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/format"
-	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/lifecycle"
 	"weir/internal/metadata/liveness"
@@ -157,17 +156,9 @@ func ControllerEndpoints(n *config.Node) []kraft.Endpoint {
 func (b *Broker) controllerRegistration() lifecycle.ControllerOptions {
 	return lifecycle.ControllerOptions{
 		NodeID: b.o.Node.NodeID, Incarnation: uuid.Random(b.o.Rand()), Endpoints: reachable(b.o.Node.ControllerAddresses, b.control),
-		Features:   slices.Concat(b.served(), b.state.partitions.Features, b.listFileFeatures()),
+		Features:   slices.Concat(b.served(), b.state.partitions.Features, quorum.ListFileFeatures(b.o.Static)),
 		Controller: b.quorum, Images: b.quorum.Images(), Clock: b.clock, Logger: b.log(loggers.Lifecycle),
 	}
-}
-
-// listFileFeatures returns the features by which both roles tell the active controller about this node's file.
-func (b *Broker) listFileFeatures() []image.FeatureRange {
-	if !b.o.Static.Automatic("min.insync.replicas") {
-		return nil
-	}
-	return []image.FeatureRange{controller.UnsetMinimumFeature()}
 }
 
 func (b *Broker) kraftVersion() int16 {

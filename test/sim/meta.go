@@ -199,7 +199,8 @@ func (c *checker) members(img *image.Image, at int64) {
 // partition: what the controller may decide about a partition, and what follows from it.
 func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	c.w.logger.Info("- partition", "name", t.name, "offset", at, "leader", p.Leader, "epoch", p.LeaderEpoch, "ISR", p.ISR, "ELR", p.ELR,
-		"last", p.LastKnownELR, "partition_epoch", p.PartitionEpoch, "recovering", p.Recovering)
+		"last", p.LastKnownELR, "partition_epoch", p.PartitionEpoch, "recovering", p.Recovering,
+		"directories", p.Directories)
 	was := t.newest
 	t.newest = p
 	// An election must not leave replicas eligible that will miss the next commits.

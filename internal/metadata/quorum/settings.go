@@ -9,6 +9,7 @@ import (
 	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/controller"
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 )
 
@@ -112,4 +113,12 @@ func balancerOptions(s *config.Static) controller.BalancerOptions {
 		Rate:       s.Long("weir.auto.balance.bytes.per.second"),
 		StallMs:    max(s.Millis("weir.auto.balance.delay.ms").Milliseconds(), minStallMs),
 	}
+}
+
+// ListFileFeatures returns the features by which both roles tell the active controller about their node's file.
+func ListFileFeatures(s *config.Static) []image.FeatureRange {
+	if !s.Automatic("min.insync.replicas") {
+		return nil
+	}
+	return []image.FeatureRange{controller.UnsetMinimumFeature()}
 }

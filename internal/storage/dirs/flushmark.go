@@ -95,6 +95,13 @@ type Registration struct {
 	Incarnation          uuid.UUID
 	InControlledShutdown bool
 	Dirs                 []uuid.UUID
+	// Used has the directories of its replicas. Those may have failed since, or may not have been reported.
+	Used []uuid.UUID
+}
+
+// mayHaveUsed reports whether a blank directory may have been emptied or replaced, and not just added.
+func (r Registration) mayHaveUsed(id uuid.UUID) bool {
+	return slices.Contains(r.Dirs, id) || slices.Contains(r.Used, id) || slices.Contains(r.Used, uuid.DirUnassigned)
 }
 
 // matches reports whether the mark comes from the last registered process, or from one that it has taken over from.
@@ -126,8 +133,8 @@ func (s *Set) FlushedTopics(last Registration) topicset.Set {
 	}
 	topics := topicset.AllExcept(unchecked...)
 	for _, l := range loads {
-		if l.isBlank() && !slices.Contains(last.Dirs, l.dir.ID) {
-			continue // a disk has been added
+		if l.isBlank() && !last.mayHaveUsed(l.dir.ID) {
+			continue
 		}
 		mark := l.dir.readFlushMark()
 		if !l.dir.Online() || !mark.matches(last) {

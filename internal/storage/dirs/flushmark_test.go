@@ -141,6 +141,21 @@ func TestFlushMarkCountsOnlyForTheLastRegistration(t *testing.T) {
 	}
 }
 
+// A registration stops listing a directory that has failed, and its replacement may have the same id.
+func TestReplacementOfAFailedDiskIsNotTakenForAnAddedOne(t *testing.T) {
+	for used, want := range map[uuid.UUID]bool{idOfA: true, idOfB: false, uuid.DirUnassigned: false} {
+		n := newNode(t)
+		n.runInEpoch7()
+		n.markWithCheckpoints()
+		n.die()
+		n.formatEmpty("/b", idOfB)
+		last := Registration{Epoch: 7, Dirs: []uuid.UUID{idOfA}, Used: []uuid.UUID{used}}
+		if got := n.start().FlushedTopics(last); got.IsAll() != want {
+			t.Errorf("with a replica in %s, the marked topics are %v", used, got)
+		}
+	}
+}
+
 func TestFlushMarkStaysSmallInACrashLoop(t *testing.T) {
 	n := newNode(t)
 	n.runInEpoch7()
