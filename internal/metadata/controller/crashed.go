@@ -64,7 +64,12 @@ func (c *Core) chooseCrashed(
 	if len(longer) > 0 {
 		best = r.findBest(longer)
 	}
-	if len(t.absent) > 0 && !r.agree(t.reported) && !isOverdue && !hurry {
+	// Brokers that are down have had their time once a session has passed since one of these has registered.
+	hasWaited := slices.ContainsFunc(crashed, func(b int32) bool {
+		_, justRegistered := c.soft.registeredMs[b]
+		return !justRegistered
+	})
+	if len(t.absent) > 0 && !hasWaited && !r.agree(t.reported) && !hurry {
 		return nobody
 	}
 	return standing.ChooseLeader(img, c.getStance, best)

@@ -126,6 +126,16 @@ func TestLateEligibleReplicaIsAwaitedForASession(t *testing.T) {
 	}
 }
 
+// The last leader is fenced only a session after the others are back, and must not be awaited for a second one.
+func TestLostLeaderIsAwaitedOnlyOnce(t *testing.T) {
+	e := newBlackout(t, 1, 2)
+	e.holds(2, 1, 10)
+	e.startFlushed(2)
+	e.expect(e.o.SessionTimeoutMs, 3)
+	e.do("dead brokers=3")
+	e.expectClean(recoveryCheckMs, 2)
+}
+
 func TestSilentReplicaDelaysTheElectionByOneSession(t *testing.T) {
 	for name, c := range map[string]struct {
 		silent []int32
