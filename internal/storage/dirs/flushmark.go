@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
+	"weir/internal/storage/journal"
 )
 
 const flushMarkFile = ".weir-flushed"
@@ -233,10 +234,16 @@ func (d *Dir) removeFlushMark() error {
 	return d.o.FS.SyncDir(d.Path)
 }
 
-// removeOpenFlushMark follows a loss in the journal, which does not matter if the mark is closed.
-func (d *Dir) removeOpenFlushMark() error {
-	if d.readFlushMark().closed {
+// noteIncompleteJournal removes the mark, unless that is closed and so needs no journal.
+func (l *loading) noteIncompleteJournal() error {
+	d := l.dir
+	mark := d.readFlushMark()
+	if mark.closed {
 		return nil
+	}
+	if !mark.topics.IsEmpty() && !l.hadMarker {
+		d.log.Warn("the journal is missing or incomplete, so this node may lack its last acknowledged records",
+			"dir", d.Path, "files", journal.FilePrefix+"*")
 	}
 	return d.removeFlushMark()
 }

@@ -1,6 +1,7 @@
 package dirs
 
 import (
+	"strings"
 	"testing"
 
 	"weir/internal/base/topicset"
@@ -152,6 +153,24 @@ func TestReplacementOfAFailedDiskIsNotTakenForAnAddedOne(t *testing.T) {
 		last := Registration{Epoch: 7, Dirs: []uuid.UUID{idOfA}, Used: []uuid.UUID{used}}
 		if got := n.start().FlushedTopics(last); got.IsAll() != want {
 			t.Errorf("with a replica in %s, the marked topics are %v", used, got)
+		}
+	}
+}
+
+func TestMissingJournalIsNamedOnlyAfterACrash(t *testing.T) {
+	for _, hasCrashed := range []bool{false, true} {
+		n := newNode(t)
+		n.runInEpoch7()
+		n.markWithCheckpoints()
+		if hasCrashed {
+			noError(t, n.set.Crash(), n.disk.Remove("/a/.weir-journal-0"), n.disk.Remove("/a/.weir-journal-1"))
+		} else {
+			noError(t, n.set.Close(7))
+		}
+		isMarked := n.start().WasFlushed(7, []uuid.UUID{idOfA, idOfB})
+		isNamed := strings.Contains(n.log.String(), "the journal is missing")
+		if isMarked == hasCrashed || isNamed != hasCrashed {
+			t.Errorf("crashed: %t, marked: %t\n%s", hasCrashed, isMarked, &n.log)
 		}
 	}
 }

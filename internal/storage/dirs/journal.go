@@ -36,7 +36,7 @@ func (l *loading) openJournal() error {
 		FS: space.Lend(o.FS, d.findReplayClaims), Dir: d.Path, DirID: d.ID,
 		MetadataLog: l.set.locateMetadataLog(),
 		Clock:       o.Clock, Rand: o.Rand, Logger: d.log, Pace: o.JournalPace,
-		Incomplete:          d.removeOpenFlushMark,
+		Incomplete:          l.noteIncompleteJournal,
 		RemoveDeleted:       d.removeDeletedFolders,
 		StoreRecoveryPoints: func() error { return d.refresh(checkpoint.RecoveryPointFile) },
 		OnSlowed:            d.reportSlowed,
