@@ -18,13 +18,14 @@ import (
 // consistent too, and looks like the result of retention or compaction. If that replica stayed in the ISR and were elected,
 // consumers would skip the hole, and the followers would delete their intact copies to match its start and end.
 //
-// So Open compares the recovered log with Evidence from outside its segments; package audit has the rules. A finding costs
-// the broker its place in the ISRs and ELRs.
-// One that fetching cannot resolve also keeps the replica from leading while
-// another may be intact. A missing prefix is the exception to both, because the newest records are all there.
+// So Open compares the recovered log with Evidence from outside its segments; package audit has the rules. A finding
+// costs the broker its place in the ISRs and ELRs. One that fetching cannot resolve also keeps the replica from leading
+// while another may be intact.
+// A missing prefix is the exception to both, because the newest records are all there.
 //
 // A finding must not erase its own evidence, or a second restart would turn a damaged log into a healthy one. The
-// inventory and the listing therefore go on naming a missing segment, its indexes stay, and the stored log start stays below it.
+// inventory and the listing therefore still name a missing segment. Its indexes stay, and the stored log start stays
+// below it.
 // That ends when its offsets are deleted, truncated or found in remote storage, or with AcceptLoss.
 
 // auditor owns the findings. Reading them takes no lock.

@@ -308,7 +308,7 @@ func (fl *flusher) syncSnapshot(dir string, offset int64) error {
 	if err != nil {
 		return vfs.IgnoreMissing(err)
 	}
-	// A write that has failed while the file was closed needs no check. It leaves a wrong CRC, and the state is rebuilt.
+	// A write that failed while the file was closed needs no check. It leaves a wrong CRC, and the state is rebuilt.
 	return errors.Join(f.Sync(), f.Close())
 }
 

@@ -160,7 +160,7 @@ func TestTornTailIsCut(t *testing.T) {
 	}{
 		"half a batch":      {func(b []byte) []byte { return b[:len(b)-20] }, true},
 		"a changed byte":    {func(b []byte) []byte { b[len(b)-1]++; return b }, true},
-		"half a header":     {func(b []byte) []byte { return append(b, build(spec{n: 1, at: 1 << 20})[:30]...) }, false},
+		"half a header":     {func(b []byte) []byte { return append(b, build(spec{at: 1 << 20})[:30]...) }, false},
 		"zeros":             {func(b []byte) []byte { return append(b, make([]byte, 500)...) }, false},
 		"an offset again":   {func(b []byte) []byte { return append(b, build(spec{n: 1, at: 0})...) }, false},
 		"too far an offset": {func(b []byte) []byte { return append(b, build(spec{n: 1, at: 1 << 40})...) }, false},

@@ -203,7 +203,8 @@ func (ld *loader) settleLogStart(end int64) {
 func (ld *loader) reached(start int64) bool {
 	past := ld.past
 	mayHaveLostTail := ld.changed || !past.HadCleanShutdown
-	return max(past.RecoveryPoint, past.HighWatermark, past.SyncedEnd) >= start || mayHaveLostTail && start == past.LogStartCopy
+	known := max(past.RecoveryPoint, past.HighWatermark, past.SyncedEnd)
+	return known >= start || mayHaveLostTail && start == past.LogStartCopy
 }
 
 func holdsBytes(s *segment.Segment) bool { return s.Size() > 0 }

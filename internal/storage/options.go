@@ -74,7 +74,7 @@ type Evidence struct {
 	// Unlisted means that the recovery point checkpoint has no entry for the log, which may have been copied here with gaps
 	// that compaction left.
 	Unlisted bool
-	// RanUnderWeir means that the directory holds the inventory of a running Weir. Weir stores the recovery point before it
+	// RanUnderWeir means that the inventory is that of a running Weir. Weir stores the recovery point before it
 	// compacts, and a follower keeps gaps within its segments, so compaction cannot explain a gap above that point.
 	RanUnderWeir bool
 	// CheckpointLost means that the recovery point checkpoint is missing or unreadable. Any segment may then have been

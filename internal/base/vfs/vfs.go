@@ -52,7 +52,7 @@ type FS interface {
 	SyncDir(name string) error
 	// SyncVolume makes all bytes and names survive a power cut that were written on the volume of dir since this FS
 	// took a Lock in dir. For many files it is far cheaper than to sync each. An error says nothing about the caller's
-	// files, because it may be another program's, or the volume may offer no such sync. The caller then syncs each file.
+	// files, because it may be another program's, or the volume may offer no such sync. Sync each file then.
 	SyncVolume(dir string) error
 	// Session names the time for which dir stays mounted on this machine. If it has the same name before a process
 	// died and after, holding the directory's lock proves that this process is gone. It is "" where that cannot be

@@ -152,7 +152,8 @@ func (l *loading) consumeMarker() error {
 	l.hadMarker = true
 	// Either a backup was copied over the directory, or Apache Kafka has used it since Weir was killed.
 	if l.clean = !l.ranUnderWeir; !l.clean {
-		l.set.log.Warn("the clean-shutdown marker stands beside the files of a running node; its logs are recovered, and may lack records", "dir", l.dir.Path)
+		l.set.log.Warn("the clean-shutdown marker stands beside the files of a running node; logs may lack records",
+			"dir", l.dir.Path)
 		l.inventory = nil
 		if err := l.dir.removeFlushMark(); err != nil {
 			return err
@@ -205,7 +206,7 @@ func (l *loading) scan() error {
 	l.dir.linked = map[string]bool{}
 	for _, e := range list {
 		link := e.Type()&fs.ModeSymlink != 0
-		// Releases up to 0.9 leave these at a crash. After a downgrade they would describe logs that have changed since.
+		// Releases up to 0.9 leave these at a crash. After a downgrade they would describe logs that have changed.
 		if journal.IsOfOlderRelease(e.Name()) {
 			if err := vfs.RemoveHint(s.o.FS, filepath.Join(l.dir.Path, e.Name())); err != nil {
 				return err

@@ -223,7 +223,8 @@ func TestFlushedTopicsAreThoseOfEveryDirectory(t *testing.T) {
 		n.disk = n.disk.Crash(nil)
 		o := n.options()
 		o.FS = n.disk
-		if got := n.startWith(o).FlushedTopics(Registration{Epoch: 7, Dirs: []uuid.UUID{idOfA, idOfB}}); got.String() != want {
+		last := Registration{Epoch: 7, Dirs: []uuid.UUID{idOfA, idOfB}}
+		if got := n.startWith(o).FlushedTopics(last); got.String() != want {
 			t.Errorf("%q: got %v, want %s", text, got, want)
 		}
 	}

@@ -99,7 +99,7 @@ func (t *tool) alterBrokers(ctx context.Context, ids []int32, changes ...kmsg.In
 		}
 		reachable = append(reachable, id)
 	}
-	_, errs := admin.TryEach(reachable, func(id int32) (struct{}, error) { // after a failure the others still get theirs
+	_, errs := admin.TryEach(reachable, func(id int32) (struct{}, error) { // a failure does not stop the others
 		return struct{}{}, t.Alter(ctx, client.BrokerResource(id), changes...)
 	})
 	return cmp.Or(errs...)

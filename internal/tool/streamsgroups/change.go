@@ -62,7 +62,8 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 			empty = append(empty, app)
 		}
 	}
-	if err := admin.RunEach(empty, func(app *application) error { return checkProtection(ctx, c, g, app) }); err != nil {
+	check := func(app *application) error { return checkProtection(ctx, c, g, app) }
+	if err := admin.RunEach(empty, check); err != nil {
 		return err
 	}
 	gone, err := groupcli.Delete(ctx, e, c, g.Output, "streams", ids, kept)
