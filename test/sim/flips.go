@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"io/fs"
 	"maps"
 	"path"
@@ -97,12 +98,23 @@ func (n *node) flipBit() {
 	if records && n.awaitsRewrite(path.Dir(name)) {
 		return
 	}
+	// A change to an unsynced file is what a failed write looks like, and that rightly takes the directory offline.
+	if path.Ext(name) == ".txnindex" && n.up && !n.isDurable(name, raw) {
+		return
+	}
 	if l != nil && records {
 		pos = l.pickByte(n, name, raw, bit)
 	}
 	if pos >= 0 && n.spendFlip(name, l, records) {
 		n.flipAt(name, pos, bit)
 	}
+}
+
+// isDurable reports whether a power cut would leave a file with this content.
+func (n *node) isDurable(name string, content []byte) bool {
+	left, err := vfs.ReadFile(n.disk.Crash(nil), name)
+	n.w.must(vfs.IgnoreMissing(err))
+	return bytes.Equal(left, content)
 }
 
 func (n *node) flipAt(name string, pos int, bit uint) {
