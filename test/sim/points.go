@@ -20,6 +20,7 @@ type pointChecker struct {
 	w          *World
 	repository *repo.Repository
 	kept       []int64 // the points at the last check
+	expired    []int64
 	// isGood says for each topic of each point whether it has no faults.
 	isGood map[int64]map[uuid.UUID]bool
 }
@@ -36,6 +37,10 @@ func (c *pointChecker) checkAll() {
 	w.must(err)
 	var numbers, old []int64
 	for _, l := range listed {
+		// A late request can bring back an expired point, because the simulation keeps points so briefly.
+		if slices.Contains(c.expired, l.Number) {
+			continue
+		}
 		numbers = append(numbers, l.Number)
 		if w.clock.Now().Sub(l.Time) >= keepPoints {
 			old = append(old, l.Number)
@@ -53,6 +58,7 @@ func (c *pointChecker) checkAll() {
 	}
 	for _, number := range subtract(c.kept, numbers) {
 		w.count.ExpiredPoints++
+		c.expired = append(c.expired, number)
 		if !c.isReplaced(number, old) {
 			w.fail("point %d has expired, but the points %v, which are old enough, do not replace it", number, old)
 		}
