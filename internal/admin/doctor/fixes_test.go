@@ -37,7 +37,7 @@ var troubles = []trouble{
 		},
 	},
 	{
-		name: "unsynced-broker", step: advice.Step{Finding: "sync.enable=false on broker", Fix: "let the brokers sync"},
+		name: "unsynced-broker", step: advice.Step{Finding: "sync.enable=false on broker", Fix: "make the brokers"},
 		cause: func(p *patient) { p.weir("configs --alter --broker 2 --add-config weir.sync.enable=false") },
 	},
 	{

@@ -18,7 +18,7 @@ func syncsOffOnBrokers(c *Cluster) []Finding {
 	return []Finding{{
 		Severity: Advice, Title: title, Why: config.SyncsOffRisk,
 		Cures: []Cure{{
-			What: "let the brokers sync every record" + inParts(len(commands), maxCommands), Command: chain(commands),
+			What: "make the brokers sync every record" + inParts(len(commands), maxCommands), Command: chain(commands),
 			Cost: syncCost,
 		}},
 	}}
