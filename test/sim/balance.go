@@ -29,9 +29,14 @@ func (w *World) replaceBroker() {
 	n := w.node(voters + 1)
 	filled := func() bool { return w.check.meta.image.NumReplicasOn(n.id) > 0 && !w.balancing() && w.fullISRs() }
 	emptied := func() bool { return w.check.meta.image.NumReplicasOn(n.id) == 0 && !w.balancing() }
-	w.await(filled, "balancing has not settled")
+	w.poll(recoveryTimeout, filled) // in vain, if it has got only topics that are deleted by now
 	w.deleteLateBulk() // its only replica could not be moved off a dead broker
-	if !w.await(filled, "balancing has not settled") {
+	settled := func() bool { return !w.balancing() && w.fullISRs() }
+	if !w.await(settled, "balancing has not settled") {
+		return
+	}
+	if !filled() { // a deletion starts no balancing
+		w.count.Events.add("brokers that had only the deleted topics")
 		return
 	}
 	n.kill(false)

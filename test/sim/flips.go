@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"bytes"
+	"errors"
 	"io/fs"
 	"maps"
 	"path"
@@ -98,10 +98,6 @@ func (n *node) flipBit() {
 	if records && n.awaitsRewrite(path.Dir(name)) {
 		return
 	}
-	// A change to an unsynced file is what a failed write looks like, and that rightly takes the directory offline.
-	if path.Ext(name) == ".txnindex" && n.up && !n.isDurable(name, raw) {
-		return
-	}
 	if l != nil && records {
 		pos = l.pickByte(n, name, raw, bit)
 	}
@@ -110,17 +106,18 @@ func (n *node) flipBit() {
 	}
 }
 
-// isDurable reports whether a power cut would leave a file with this content.
-func (n *node) isDurable(name string, content []byte) bool {
-	left, err := vfs.ReadFile(n.disk.Crash(nil), name)
-	n.w.must(vfs.IgnoreMissing(err))
-	return bytes.Equal(left, content)
-}
-
 func (n *node) flipAt(name string, pos int, bit uint) {
 	n.logger.Info("- bit flipped", "file", name, "position", pos, "bit", bit)
 	n.w.count.Flips++
+	n.flippedFiles = append(n.flippedFiles, name)
 	n.w.must(n.disk.FlipBit(name, int64(pos), bit))
+}
+
+// takesFlipForLostWrite reports whether an error is about a flip in a file that was closed before its sync. The node
+// cannot tell that from a write that the disk has lost.
+func (n *node) takesFlipForLostWrite(err error) bool {
+	isNamed := func(file string) bool { return strings.Contains(err.Error(), file+" ") }
+	return errors.Is(err, vfs.ErrLostWrite) && slices.ContainsFunc(n.flippedFiles, isNamed)
 }
 
 // spendFlip reports whether the fault budget allows damage to a file, and notes it. l is nil for a file outside a log.

@@ -28,6 +28,9 @@ func (n *node) addChecks(options any) {
 	case *dirs.Options:
 		offline := o.Offline
 		o.Offline = func(d *dirs.Dir, logs []*storage.Log, err error) {
+			if n.takesFlipForLostWrite(err) { // the operator restarts the node
+				n.cut = true
+			}
 			if v := n.volumeOf(d.Path); !n.cut && n.w.set.Storage && (v == nil || !v.dead) {
 				n.w.fail("node %d takes the healthy directory %s offline: %v", n.id, d.Path, err)
 			}

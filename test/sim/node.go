@@ -68,6 +68,7 @@ type node struct {
 	cleaned                          checkpoint.Offsets // the highest checkpoints that its cleaners have ever set
 
 	up, starting  bool
+	flippedFiles  []string
 	cancellations int // of the planned starts
 	run           int // counts processes
 	pausedUntil   time.Time
