@@ -34,6 +34,7 @@ func TestOnlyAnUncleanElectionIsCountedAndStoresALoss(t *testing.T) {
 			w := newNet(t)
 			m := startCrowded(t, w)
 			defer w.stop(m)
+			synctest.Wait() // for the image with the topic
 			topic, _ := m.Images().Image().Topic("t")
 			id := image.PartitionID{Topic: topic.ID}
 
