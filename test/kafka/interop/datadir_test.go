@@ -137,6 +137,10 @@ func travel(t *testing.T, j journey) {
 		if leg.system == testnode.Ours || testnode.Full() && leg.end == clean {
 			figures.add("datadir_records_dumped", dump(t, n, before))
 		}
+		if leg.system == testnode.Ours && leg.end == killed { // Apache Kafka refuses a directory that has a journal
+			n.Start(t)
+			n.Stop(t)
+		}
 		if t.Failed() {
 			t.Fatalf("leg %d (%s, %v)", i, leg.system, leg.end)
 		}
