@@ -30,7 +30,7 @@ func (w *World) replaceBroker() {
 	filled := func() bool { return w.check.meta.image.NumReplicasOn(n.id) > 0 && !w.balancing() && w.fullISRs() }
 	emptied := func() bool { return w.check.meta.image.NumReplicasOn(n.id) == 0 && !w.balancing() }
 	w.poll(recoveryTimeout, filled) // in vain, if it has got only topics that are deleted by now
-	w.deleteLateBulk() // its only replica could not be moved off a dead broker
+	w.deleteLateBulk()              // its only replica could not be moved off a dead broker
 	settled := func() bool { return !w.balancing() && w.fullISRs() }
 	if !w.await(settled, "balancing has not settled") {
 		return
