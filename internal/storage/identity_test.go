@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"sync/atomic"
 	"testing"
 
 	"weir/internal/base/rng"
@@ -15,13 +16,13 @@ import (
 )
 
 // fresh makes new logs of one topic, and counts the syncs that it takes.
-func fresh(t *testing.T, n int) (mem *memfs.FS, logs []*Log, id uuid.UUID, syncs *int) {
+func fresh(t *testing.T, n int) (mem *memfs.FS, logs []*Log, id uuid.UUID, syncs *atomic.Int32) {
 	t.Helper()
-	mem, id, syncs = memfs.New(), uuid.Random(rng.New(3)), new(int)
+	mem, id, syncs = memfs.New(), uuid.Random(rng.New(3)), new(atomic.Int32)
 	if err := errors.Join(mem.MkdirAll("/data", 0o755), mem.SyncDir("/")); err != nil {
 		t.Fatal(err)
 	}
-	count := func() { *syncs++ }
+	count := func() { syncs.Add(1) }
 	disk := errfs.Wrap(mem, errfs.Rule{Op: errfs.Sync, Before: count}, errfs.Rule{Op: errfs.SyncDir, Before: count}, errfs.Rule{Op: errfs.SyncAll, Before: count})
 	for i := range n {
 		logs = append(logs, openFresh(t, disk, i, id))
@@ -44,16 +45,16 @@ func openFresh(t *testing.T, fsys vfs.FS, partition int, id uuid.UUID) *Log {
 
 // New logs wait for no sync; SyncNewLogs takes few for many, and then nothing of them is lost with the power.
 func TestSecureAll(t *testing.T) {
-	for n, most := range map[int]int{3: 3*2 + 1, 200: 2} {
+	for n, most := range map[int]int32{3: 3*2 + 1, 200: 2} {
 		mem, logs, id, syncs := fresh(t, n)
-		if *syncs != 0 {
-			t.Errorf("making %d logs took %d syncs", n, *syncs)
+		if syncs.Load() != 0 {
+			t.Errorf("making %d logs took %d syncs", n, syncs.Load())
 		}
 		if err := SyncNewLogs(logs[0].fs, "/data", logs); err != nil {
 			t.Fatal(err)
 		}
-		if *syncs > most {
-			t.Errorf("securing %d logs took %d syncs, %d are enough", n, *syncs, most)
+		if syncs.Load() > most {
+			t.Errorf("securing %d logs took %d syncs, %d are enough", n, syncs.Load(), most)
 		}
 		after := mem.Crash(nil)
 		for i, l := range logs {
