@@ -111,5 +111,5 @@ func (c *Core) tendMinimum(s Step, d *image.Delta, res *Result) {
 	}
 	res.Records = replay(d, res.Records, recs)
 	res.Notes = append(res.Notes, "the cluster's min.insync.replicas was 1, the default of its format, and is now 2 "+
-		"for topics with three replicas or more; weir cluster set min.insync.replicas=1 restores it for good")
+		"for topics with three replicas or more; weir cluster set min.insync.replicas=1 sets it back permanently")
 }

@@ -20,7 +20,7 @@ func (s *Set) checkJournals() error {
 	var doubts []error
 	for _, d := range s.Dirs() {
 		err := journal.CheckCurrent(journal.Options{FS: s.o.FS, Dir: d.Path, MetadataLog: s.locateMetadataLog()})
-		if errors.As(err, new(*journal.DoubtError)) {
+		if errors.As(err, new(*journal.MissingTokenError)) {
 			doubts = append(doubts, err)
 		}
 	}

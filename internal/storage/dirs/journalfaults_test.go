@@ -347,7 +347,7 @@ func (s *simulation) obeyRefusal() {
 	o := s.options()
 	o.FS = s.disk
 	err := Check(o)
-	if isRefused := errors.As(err, new(*journal.DoubtError)); isRefused != slices.ContainsFunc(paths, isLive) {
+	if isRefused := errors.As(err, new(*journal.MissingTokenError)); isRefused != slices.ContainsFunc(paths, isLive) {
 		s.fail("after another program has run, the start returns %v", err)
 	}
 	if err != nil {

@@ -52,20 +52,20 @@ func (o *Options) tokenPath() string { return o.locateToken(o.ownToken()) }
 
 func (o *Options) guardPath() string { return filepath.Join(o.Dir, GuardFolder) }
 
-// DoubtError means that a journal may be the only copy of acknowledged records, or may be older than the logs.
-type DoubtError struct {
+// MissingTokenError means that a journal may be the only copy of acknowledged records, or may be older than the logs.
+type MissingTokenError struct {
 	Dir   string
 	Token string // the path of the missing token
 }
 
-func (e *DoubtError) Error() string {
+func (e *MissingTokenError) Error() string {
 	return fmt.Sprintf("cannot tell whether the journal of %s is current, because %s is missing; the journal is kept. "+
 		"If neither Apache Kafka nor Weir 0.8 or older has run on this node since it crashed, create that file empty. "+
 		"If one of them has, move %s* out of the directory. See docs/operate/recovery.md#the-journal-after-a-crash",
 		e.Dir, e.Token, filepath.Join(e.Dir, FilePrefix))
 }
 
-// CheckCurrent returns a *DoubtError if Open would. It needs only FS, Dir and MetadataLog, and writes nothing.
+// CheckCurrent returns a *MissingTokenError if Open would. It needs only FS, Dir and MetadataLog, and writes nothing.
 func CheckCurrent(o Options) error {
 	found, err := findFiles(&o)
 	if err != nil {
@@ -95,7 +95,7 @@ func (o *Options) checkCurrent(found []*foundFile) error {
 	if slices.ContainsFunc(entries, isGuard) && !slices.ContainsFunc(entries, isTrace) {
 		return nil
 	}
-	return &DoubtError{Dir: o.Dir, Token: token}
+	return &MissingTokenError{Dir: o.Dir, Token: token}
 }
 
 // IsOfOlderRelease reports whether a file of a log directory is one that releases 0.8 and 0.9 write before they

@@ -95,7 +95,7 @@ func (m *machine) wantRefusal(token string) {
 	m.intercept = noChange
 	defer func() { m.intercept = nil }()
 	for _, err := range []error{m.tryStart(), CheckCurrent(m.options()), m.tryStart()} {
-		doubt, isDoubt := errors.AsType[*DoubtError](err)
+		doubt, isDoubt := errors.AsType[*MissingTokenError](err)
 		if !isDoubt || doubt.Token != token {
 			m.t.Fatalf("the start returns %v", err)
 		}

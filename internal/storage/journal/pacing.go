@@ -25,7 +25,7 @@ const (
 	leadToHurry       = 4
 	leadToSkipIndexes = 6
 	leadToPostpone    = 8
-	// The room goes to markers first, then to the logs that have been waiting, and only then to new ones.
+	// Free space goes to markers first, then to the logs that have been waiting, and only then to new ones.
 	leadToPostponeAgain   = 9
 	leadToPostponeMarkers = 12
 )
@@ -93,15 +93,15 @@ func (w *writer) mustPostpone(log Log, turn Turn) bool {
 	return w.active.topicBytes[topic] >= w.share
 }
 
-// findShare divides some room evenly among topics, where the larger ones get what the smaller ones leave. A topic is
-// heavy once it has used that share. So the light ones fit into the room together, however many they are.
-func findShare(topicBytes map[string]int64, room int64) int64 {
+// findShare divides the free space evenly among topics, where the larger ones get what the smaller ones leave. A topic is
+// heavy once it has used that share. So the light ones fit into that space together, however many they are.
+func findShare(topicBytes map[string]int64, free int64) int64 {
 	sizes := slices.Sorted(maps.Values(topicBytes))
 	for i, size := range sizes {
-		if share := room / int64(len(sizes)-i); size >= share {
+		if share := free / int64(len(sizes)-i); size >= share {
 			return cmp.Or(share, 1)
 		}
-		room -= size
+		free -= size
 	}
 	return math.MaxInt64
 }

@@ -49,16 +49,20 @@ func (s *session) checkQuiet(ctx context.Context, plan []cutover.Reversal) error
 func (s *session) readEnds(ctx context.Context, plan []cutover.Reversal) (map[string]map[int32]admin.Offset, error) {
 	ends := map[string]map[int32]admin.Offset{}
 	plan = slices.DeleteFunc(slices.Clone(plan), func(r cutover.Reversal) bool { return r.Begun })
-	read, _ := admin.TryEach(plan, func(r cutover.Reversal) (map[int32]admin.Offset, error) {
-		return admin.LeaderOffsets(ctx, s.Client, s.listPartitions(r.Topic), admin.HighWatermark), nil
-	})
-	for i, r := range plan {
-		ends[r.Topic] = read[i]
-		for id, end := range ends[r.Topic] {
+	read, err := admin.CallEach(plan, func(r cutover.Reversal) (map[int32]admin.Offset, error) {
+		offsets := admin.LeaderOffsets(ctx, s.Client, s.listPartitions(r.Topic), admin.HighWatermark)
+		for id, end := range offsets {
 			if end.Err != nil {
 				return nil, fmt.Errorf("it is not known whether %s-%d is being written: %w", r.Topic, id, end.Err)
 			}
 		}
+		return offsets, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, r := range plan {
+		ends[r.Topic] = read[i]
 	}
 	return ends, nil
 }
