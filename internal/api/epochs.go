@@ -38,7 +38,7 @@ func (o *OffsetForLeaderEpoch) Handle(_ context.Context, c *Call, r kmsg.Request
 			rp.Partition, rp.LeaderEpoch, rp.EndOffset = q.Partition, -1, -1
 			err := error(errUnknownPartition)
 			if topic, ok := img.Topic(t.Topic); ok {
-				rp.LeaderEpoch, rp.EndOffset, err = o.one(c, topic.ID, q, req.ReplicaID >= 0)
+				rp.LeaderEpoch, rp.EndOffset, err = o.one(c, topic.ID, q, req)
 				if _, exists := topic.Partition(q.Partition); !exists {
 					err = errUnknownPartition
 				}
@@ -52,14 +52,19 @@ func (o *OffsetForLeaderEpoch) Handle(_ context.Context, c *Call, r kmsg.Request
 }
 
 func (o *OffsetForLeaderEpoch) one(
-	c *Call, topic [16]byte, q *kmsg.OffsetForLeaderEpochRequestTopicPartition, follower bool,
+	c *Call, topic [16]byte, q *kmsg.OffsetForLeaderEpochRequestTopicPartition, req *kmsg.OffsetForLeaderEpochRequest,
 ) (int32, int64, error) {
 	replica, err := o.Replicas.Replica(topic, q.Partition)
 	if err != nil {
 		return -1, -1, err
 	}
 	current := q.CurrentLeaderEpoch
-	if follower {
+	// Before version 3, a consumer's request has the id of the debugging replica too.
+	if req.Version >= 3 && req.ReplicaID == debuggingReplica && replica.IsLeaderlessIn(current) {
+		end := replica.FindEpochEnd(q.LeaderEpoch)
+		return end.Epoch, end.EndOffset, nil
+	}
+	if req.ReplicaID >= 0 {
 		end, err := replica.EndOffsetForEpoch(current, q.LeaderEpoch)
 		return end.Epoch, end.EndOffset, err
 	}

@@ -53,3 +53,33 @@ func TestLeaderValidatesForFranzGoDespiteAnOldEpoch(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicaWithoutALeaderTellsTheControllerWhereAnEpochEnds(t *testing.T) {
+	const old, current = 4, 5
+	for name, c := range map[string]struct {
+		version               int16
+		sender, leader, epoch int32
+		want                  error
+	}{
+		"controller":      {4, debuggingReplica, -1, current, nil},
+		"with a leader":   {4, debuggingReplica, 2, current, kerr.NotLeaderForPartition},
+		"lagging node":    {4, debuggingReplica, -1, current + 1, kerr.UnknownLeaderEpoch},
+		"consumer":        {4, -1, -1, current, kerr.NotLeaderForPartition},
+		"an old consumer": {2, debuggingReplica, -1, current, kerr.NotLeaderForPartition},
+	} {
+		r := newRig(t, 1, 1)
+		r.append(0)
+		replica := r.replica(0)
+		replica.Follow(c.leader, current, current)
+		rows := []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: c.epoch, LeaderEpoch: old}}
+		topics := []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: "t", Partitions: rows}}
+		request := &kmsg.OffsetForLeaderEpochRequest{Version: c.version, ReplicaID: c.sender, Topics: topics}
+		h := &OffsetForLeaderEpoch{Images: r.images, Replicas: r.replicas}
+		message := h.Handle(t.Context(), r.call(), request).(wire.Message)
+		got := message.Response.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]
+		err := kerr.ErrorForCode(got.ErrorCode)
+		if !errors.Is(err, c.want) || err == nil && (got.LeaderEpoch != old || got.EndOffset != replica.Log().LogEnd()) {
+			t.Errorf("%s: got %+v, want the error %v", name, got, c.want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
 )
 
 // With synced writes, any two of three nodes recover from power cuts by themselves, and lose nothing.
@@ -60,19 +61,13 @@ func (w *World) loseMachine() {
 	for range w.dice.IntN(4) {
 		w.interruptRecovery(survivors)
 	}
-	waits := func(t *truth) bool {
-		return len(t.newest.ISR) < 2 || slices.ContainsFunc(t.newest.ISR, func(id int32) bool {
-			return !w.node(id).serving()
-		})
-	}
-	isSettled := func() bool { return !slices.ContainsFunc(parts, waits) }
-	if !w.await(isSettled, "flushed replicas wait for a lost machine") {
+	if !w.awaitTwoInSync(parts) {
 		return
 	}
 	w.count.Events.add("machines lost after flushed writes")
 	absent.restartIn(absent.downtime())
 	w.awaitFullISRs()
-	w.restoreSnapshot()
+	w.restoreSnapshot(parts)
 }
 
 // losePower also reaches a node whose process has ended, and cancels a start that is planned.
@@ -135,25 +130,54 @@ func (w *World) failOverTwice(t *truth) {
 	}
 }
 
-// restoreSnapshot cuts the power of all nodes, and rolls the logs of one back. Nothing on its disk shows that, so only
-// the comparison with the others can keep it from leading.
-func (w *World) restoreSnapshot() {
+// restoreSnapshot cuts the power of all nodes, and rolls the volume of one back. Nothing on it shows that, so only the
+// comparison with the others can keep it from leading. Leaders may have changed since, and another node may be missing.
+func (w *World) restoreSnapshot(parts []*truth) {
 	if w.err != nil || len(w.set.dataDirs()) > 0 || w.dice.IntN(2) == 0 {
 		return
 	}
 	restored := w.anyNode()
+	others := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == restored })
 	restored.backUp()
 	w.pass(w.between(50, 200))
+	if w.dice.IntN(2) == 0 {
+		for _, n := range others {
+			n.losePower()
+			n.restartIn(0)
+			w.pass(2 * sessionMs)
+			w.awaitFullISRs()
+		}
+	}
 	for _, n := range w.nodes {
 		n.losePower()
 	}
-	isLost := func(e fs.DirEntry) bool { return !strings.Contains(e.Name(), "metadata") }
+	isLost := func(e fs.DirEntry) bool {
+		return e.Name() != checkpoint.MetaFile && !strings.Contains(e.Name(), "metadata")
+	}
 	restored.remove(isLost)
 	w.must(copyTree(restored.disk, restored.backup, logDir, isLost))
 	w.must(restored.disk.SyncVolume(logDir))
 	w.count.Events.add("snapshots restored with their flush mark")
+	late := oneOf(w.random(), others...)
 	for _, n := range w.nodes {
-		n.restartIn(w.between(0, 15))
+		if n != late {
+			n.restartIn(w.between(0, 15))
+		}
 	}
+	if w.dice.IntN(2) == 0 && !w.awaitTwoInSync(parts) {
+		return
+	}
+	late.restartIn(w.between(0, 15))
 	w.awaitFullISRs()
+}
+
+// awaitTwoInSync reports whether the partitions can commit again.
+func (w *World) awaitTwoInSync(parts []*truth) bool {
+	waits := func(t *truth) bool {
+		return len(t.newest.ISR) < 2 || slices.ContainsFunc(t.newest.ISR, func(id int32) bool {
+			return !w.node(id).serving()
+		})
+	}
+	isSettled := func() bool { return !slices.ContainsFunc(parts, waits) }
+	return w.await(isSettled, "flushed replicas wait for a lost machine")
 }

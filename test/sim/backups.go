@@ -90,8 +90,9 @@ func (n *node) restoreVolumes() {
 			w.must(n.disk.RemoveAll(v.path))
 		}
 		w.must(copyFiles(n.disk, b.files, v.path, keepTimes))
-		// The manual asks for this, because no other replica may be there to show the rollback.
-		w.must(n.disk.RemoveAll(path.Join(v.path, ".weir-flushed")))
+		if over { // the files keep their birth times, so the manual asks for this
+			w.must(n.disk.RemoveAll(path.Join(v.path, ".weir-flushed")))
+		}
 		v.id = b.ids[v.path]
 	}
 	for _, l := range w.ledgers {

@@ -79,8 +79,7 @@ func (n *node) damage() {
 	if rollBack {
 		w.count.Rollbacks++
 		w.must(copyTree(n.disk, n.backup, logDir, lost))
-		// The manual asks for this, because no other replica may be there to show the rollback; see restoreSnapshot.
-		w.must(n.disk.RemoveAll(path.Join(logDir, ".weir-flushed")))
+		n.replaceMetaFile()
 	} else {
 		w.count.Wipes++
 	}
@@ -90,6 +89,15 @@ func (n *node) damage() {
 	}
 	w.must(n.disk.SyncVolume(logDir))
 	n.mount(n.disk.Crash(nil))
+}
+
+// replaceMetaFile makes meta.properties a new file, as a restore of the files does. A snapshot of the whole volume
+// keeps the old one; see restoreSnapshot.
+func (n *node) replaceMetaFile() {
+	name := path.Join(logDir, checkpoint.MetaFile)
+	text, err := vfs.ReadFile(n.disk, name)
+	n.w.must(err)
+	n.w.must(vfs.WriteFileAtomic(n.disk, name, text))
 }
 
 // remove deletes some entries of the stopped node's log directory.

@@ -46,6 +46,9 @@ type FS interface {
 	// ReadDir lists a directory by name order.
 	ReadDir(name string) ([]fs.DirEntry, error)
 	Stat(name string) (fs.FileInfo, error)
+	// BirthTime returns when a file was created, in nanoseconds since 1970, or 0 where that cannot be told. No program
+	// can set it, so a copy of a file has another one.
+	BirthTime(name string) (int64, error)
 	// SetModTime sets the modification time of a file; a power cut may lose it.
 	SetModTime(name string, t time.Time) error
 	// SyncDir makes the names in a directory (created, renamed, removed) survive a power cut.

@@ -16,6 +16,12 @@ func (osFS) Session(dir string) (string, error) {
 	return "", err
 }
 
+// BirthTime is always unknown.
+func (osFS) BirthTime(name string) (int64, error) {
+	_, err := os.Stat(name)
+	return 0, err
+}
+
 // DeviceCounters returns a function that returns zeros, as it does on Linux for a volume without a block device.
 func DeviceCounters(FS, string) func() Transferred {
 	return func() Transferred { return Transferred{} }

@@ -12,6 +12,7 @@ import (
 // aborted. Every broker that is not fenced gets a fresh session, because its heartbeats went elsewhere until now.
 func (c *Core) Activate(s Step) Result {
 	c.soft = newSoft(true)
+	c.soft.activeSinceMs = s.NowMs
 	for b := range s.Image.Brokers() {
 		c.register(b.ID, b.Epoch, b.Fenced, s.NowMs)
 	}

@@ -90,6 +90,7 @@ type Core struct {
 // soft is the state that no record holds. It is lost when the controller changes, as in Kafka.
 type soft struct {
 	active        bool
+	activeSinceMs int64
 	brokers       map[int32]*session
 	nextNoOpMs    int64
 	nextUncleanMs int64

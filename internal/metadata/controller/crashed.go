@@ -11,11 +11,12 @@ import (
 // A broker that has crashed with every acknowledged record on disk says so when it registers, and keeps its place in
 // the ELR. That place is stored in the metadata, so further crashes and a new controller do not end it.
 //
-// A disk that was restored from a snapshot looks like a crash too. So before such a replica leads from the ELR, the
+// A volume that was restored from a snapshot looks like a crash too. So before such a replica leads from the ELR, the
 // replicas report their logs as for an unclean recovery (recovery.go), and these rules choose among them:
 //
 //   - The most complete eligible log wins.
-//   - A log from outside wins only if it continues that log, and so cannot replace any of its records.
+//   - A log from outside wins only if it continues that log, and so cannot replace any of its records. If it ends in
+//     a later leader epoch, its broker is asked whether it does.
 //   - Other replicas are awaited for a session timeout at most. Those that are down are not awaited if at least
 //     two have reported, and all of those end in the same leader epoch.
 //
@@ -58,14 +59,16 @@ func (c *Core) chooseCrashed(
 	}
 	best := r.findBest(reported)
 	base := *r.replicas[best[0]].end
-	longer := slices.DeleteFunc(slices.Clone(t.reported), func(other int32) bool {
-		return r.replicas[other].lacksPrefix || !r.replicas[other].end.Continues(base)
-	})
+	longer, isKnown := r.listContinuing(t.reported, base)
+	if !isKnown && !isOverdue {
+		return nobody
+	}
 	if len(longer) > 0 {
 		best = r.findBest(longer)
 	}
-	// Brokers that are down have had their time once a session has passed since one of these has registered.
-	hasWaited := slices.ContainsFunc(crashed, func(b int32) bool {
+	// Brokers that are down have had their time once a session has passed since one of these has registered. A new
+	// controller does not know when that was, and counts from its own start.
+	hasWaited := nowMs-c.soft.activeSinceMs >= c.o.SessionTimeoutMs && slices.ContainsFunc(crashed, func(b int32) bool {
 		_, justRegistered := c.soft.registeredMs[b]
 		return !justRegistered
 	})
@@ -73,6 +76,23 @@ func (c *Core) chooseCrashed(
 		return nobody
 	}
 	return standing.ChooseLeader(img, c.getStance, best)
+}
+
+// listContinuing returns the replicas whose logs hold all of base, and more. Where the two ends cannot show that, it
+// has the next probe ask, and isKnown is false until the broker has reported.
+func (r *recovery) listContinuing(reported []int32, base logend.End) (longer []int32, isKnown bool) {
+	isKnown = true
+	for _, id := range reported {
+		x := r.replicas[id]
+		switch {
+		case x.lacksPrefix || x.end.Offset <= base.Offset:
+		case x.end.Continues(base) || x.comparedWith == base && x.holdsBase:
+			longer = append(longer, id)
+		case x.end.Epoch > base.Epoch && x.comparedWith != base:
+			x.base, isKnown = base, false
+		}
+	}
+	return longer, isKnown
 }
 
 // agree reports whether at least two replicas have reported, and all end in the same leader epoch. A restored snapshot

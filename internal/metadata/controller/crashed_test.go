@@ -87,13 +87,14 @@ func TestLogFromOutsideWinsOnlyIfItContinuesTheEligibleOne(t *testing.T) {
 		outside, eligible logend.Report
 		want              int32
 	}{
-		"equal":            {report(1, 10), report(1, 10), 2},
-		"longer":           {report(1, 11), report(1, 10), 1},
-		"later epoch":      {report(2, 10), report(1, 10), 2},
-		"later and longer": {report(2, 50), report(1, 10), 2},
-		"older and longer": {report(0, 50), report(1, 10), 2},
-		"beside no log":    {report(0, 5), report(-1, 0), 1},
-		"without its head": {logend.Report{End: report(1, 11).End, LacksPrefix: true}, report(1, 10), 2},
+		"equal":               {report(1, 10), report(1, 10), 2},
+		"longer":              {report(1, 11), report(1, 10), 1},
+		"later epoch":         {report(2, 10), report(1, 10), 2},
+		"later and longer":    {report(2, 50), report(1, 10), 2},
+		"later, and holds it": {logend.Report{End: report(2, 50).End, HoldsBase: true}, report(1, 10), 1},
+		"older and longer":    {report(0, 50), report(1, 10), 2},
+		"beside no log":       {report(0, 5), report(-1, 0), 1},
+		"without its head":    {logend.Report{End: report(1, 11).End, LacksPrefix: true}, report(1, 10), 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newBlackout(t, 1, 2, 3)
@@ -123,6 +124,35 @@ func TestLateEligibleReplicaIsAwaitedForASession(t *testing.T) {
 			}
 			e.expectClean(2*recoveryCheckMs, want)
 		}
+	}
+}
+
+func TestNewControllerAlsoAwaitsTheLateReplica(t *testing.T) {
+	e := newBlackout(t, 1, 2, 3)
+	e.holds(2, 1, 10)
+	e.startFlushed(2)
+	e.do("failover")
+	e.expect(e.o.SessionTimeoutMs-recoveryCheckMs, -1)
+	e.expectClean(2*recoveryCheckMs, 2)
+}
+
+// Broker 2 may be a snapshot, and nobody else can be asked, because broker 3 is not registered.
+func TestComparisonIsAwaitedForASession(t *testing.T) {
+	for responds, want := range map[bool]int32{true: 1, false: 2} {
+		e := newBlackout(t, 1, 2, 3)
+		e.do("unregister 3")
+		e.holds(1, 2, 50)
+		e.holds(2, 1, 10)
+		e.startFlushed(1, 2)
+		e.ignoresComparisons = true
+		e.expect(e.o.SessionTimeoutMs-recoveryCheckMs, -1)
+		if len(e.held) != 1 || e.held[0].Partitions[0].Base != report(1, 10).End {
+			t.Fatalf("the controller has asked %+v", e.held)
+		}
+		if responds {
+			e.respond(e.held[0], logend.Report{End: report(2, 50).End, HoldsBase: true})
+		}
+		e.expectClean(2*recoveryCheckMs, want)
 	}
 }
 

@@ -75,14 +75,14 @@ func (e preferredElection) propose(t *transition) {
 }
 
 type uncleanElection struct {
-	requested bool
-	winner    int32 // of the comparison of the logs, or nobody
-	isClean   bool  // the winner has all that an eligible replica has
+	requested  bool
+	winner     int32 // of the comparison of the logs, or nobody
+	isComplete bool  // the winner has all that an eligible replica has
 }
 
 // The ISR has no leader to offer, so it does not justify deleting the replicas that the election chooses from.
 func (e uncleanElection) propose(t *transition) {
-	t.winner, t.winnerIsClean, t.holdMove = e.winner, e.isClean, true
+	t.winner, t.winnerIsClean, t.holdMove = e.winner, e.isComplete, true
 	if e.requested {
 		t.unclean = allowed
 	}

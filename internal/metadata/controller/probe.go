@@ -55,8 +55,10 @@ func (c *Core) planProbes(img *image.Image, wanted map[int32][]image.PartitionID
 		probe := Probe{Broker: b}
 		for _, p := range wanted[id][pr.skip:min(len(wanted[id]), pr.skip+maxProbePartitions)] {
 			t, _ := img.TopicByID(p.Topic)
-			probe.Partitions = append(probe.Partitions,
-				logend.Partition{Topic: t.Name, TopicID: t.ID, ID: p.Partition, LeaderEpoch: img.Partition(p).LeaderEpoch})
+			probe.Partitions = append(probe.Partitions, logend.Partition{
+				Topic: t.Name, TopicID: t.ID, ID: p.Partition, LeaderEpoch: img.Partition(p).LeaderEpoch,
+				Base: c.soft.recoveries[p].replicas[id].base,
+			})
 		}
 		pr.inFlight, pr.skip = true, pr.skip+maxProbePartitions
 		out = append(out, probe)
@@ -79,6 +81,7 @@ func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
 		case x == nil:
 		case report.Err == nil:
 			x.end, x.lacksPrefix = &report.End, report.LacksPrefix
+			x.comparedWith, x.holdsBase = p.Base, report.HoldsBase
 			pr.backoffMs.Reset()
 		case report.Damaged:
 			x.bound = &report.End

@@ -47,14 +47,19 @@ type candidate struct {
 	end           *logend.End // nil until it has reported
 	bound         *logend.End // in place of end, if it is damaged
 	lacksPrefix   bool
+	base          logend.End // the eligible log with which it is to be compared, if any
+	comparedWith  logend.End // the last base about which it has reported
+	holdsBase     bool       // it begins with comparedWith
 }
+
+// owesReport also holds for a damaged replica, which may recover.
+func (x *candidate) owesReport() bool { return x.end == nil || x.base != x.comparedWith }
 
 // tally sorts the replicas of a partition, in assignment order, by what is known about them.
 type tally struct {
 	reported []int32
 	silent   []int32 // could lead, but have not reported
 	absent   []int32 // registered or awaited, but cannot lead now
-	toProbe  []int32 // those of both kinds that are to be probed
 	expected bool    // a live replica may still report
 }
 
@@ -99,8 +104,10 @@ func (c *Core) recoverLeaderless(
 		if c.electRecovered(nowMs, img, id, t, res) {
 			continue
 		}
-		for _, b := range t.toProbe {
-			wanted[b] = append(wanted[b], id)
+		for _, b := range p.Replicas {
+			if x := r.replicas[b]; x != nil && x.owesReport() {
+				wanted[b] = append(wanted[b], id)
+			}
 		}
 		if nowMs-r.sinceMs >= c.o.SessionTimeoutMs {
 			overdue = append(append(overdue, t.silent...), t.absent...)
@@ -137,9 +144,6 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 			x = &candidate{brokerEpoch: b.Epoch, withdrawn: withdrawn, liveSinceMs: nowMs, silentSinceMs: nowMs}
 			r.replicas[id] = x
 		}
-		if x.end == nil { // also a damaged one, which may recover
-			t.toProbe = append(t.toProbe, id)
-		}
 		switch {
 		case withdrawn:
 			t.absent = append(t.absent, id)
@@ -163,7 +167,7 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 	kind := "unclean recovery"
 	switch crashed := r.listCrashed(img, topic.Name, p, t); {
 	case len(crashed) > 0:
-		e.winner, e.isClean = c.chooseCrashed(nowMs, img, id, t, crashed, hurry), true
+		e.winner, e.isComplete = c.chooseCrashed(nowMs, img, id, t, crashed, hurry), true
 		kind = "recovery after a crash"
 	case complete || (hurry || majority) && !t.expected:
 		e.winner = r.winner(p, t)

@@ -21,6 +21,7 @@ type recoveryEnv struct {
 	starts int
 	warned string // about probes
 
+	ignoresComparisons bool // probes that have a base are held
 }
 
 func newRecoveryEnv(t *testing.T, clusterArgs string) *recoveryEnv {
@@ -78,7 +79,8 @@ func (e *recoveryEnv) expect(ms int64, leader int32) {
 		res := e.core.Tick(e.step())
 		e.apply(res)
 		for _, p := range res.Probes {
-			if r, ok := e.logs[p.Broker.ID]; ok {
+			isIgnored := e.ignoresComparisons && p.Partitions[0].Base.Offset > 0
+			if r, ok := e.logs[p.Broker.ID]; ok && !isIgnored {
 				e.respond(p, r)
 			} else {
 				e.held = append(e.held, p)

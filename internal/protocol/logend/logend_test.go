@@ -61,3 +61,34 @@ func TestCurrentEpochIsReplacedByThatOfTheLastBatch(t *testing.T) {
 		t.Errorf("next request %v, reports %+v", q.Next(), got[4:])
 	}
 }
+
+func TestQueryTellsWhichLogsHoldTheirBase(t *testing.T) {
+	responses := []kmsg.OffsetForLeaderEpochResponseTopicPartition{
+		{Partition: 0, LeaderEpoch: 3, EndOffset: 10},
+		{Partition: 1, LeaderEpoch: 3, EndOffset: 9},
+		{Partition: 2, LeaderEpoch: 2, EndOffset: 20},
+		{Partition: 3, LeaderEpoch: 3, EndOffset: 10, ErrorCode: kerr.NotLeaderForPartition.Code},
+	}
+	partitions := []Partition{{Topic: "t", ID: 9, LeaderEpoch: 9}}
+	listed := []kmsg.ListOffsetsResponseTopicPartition{{Partition: 9, Offset: 30, LeaderEpoch: 5}}
+	for _, r := range responses {
+		partitions = append(partitions, Partition{Topic: "t", ID: r.Partition, LeaderEpoch: 9, Base: End{3, 10}})
+		listed = append(listed, kmsg.ListOffsetsResponseTopicPartition{Partition: r.Partition, Offset: 30, LeaderEpoch: 5})
+	}
+	q := NewQuery(partitions)
+	req, isComparison := q.Next().(*kmsg.OffsetForLeaderEpochRequest)
+	if !isComparison || len(req.Topics[0].Partitions) != len(responses) || req.Topics[0].Partitions[0].LeaderEpoch != 3 {
+		t.Fatalf("the first request is %+v", req)
+	}
+	compared := []kmsg.OffsetForLeaderEpochResponseTopic{{Topic: "t", Partitions: responses}}
+	q.Handle(&kmsg.OffsetForLeaderEpochResponse{Topics: compared}, nil)
+	if key := q.Next().Key(); key != kmsg.ListOffsets.Int16() {
+		t.Fatalf("the second request has the key %d", key)
+	}
+	q.Handle(&kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: listed}}}, nil)
+	for i, got := range q.Reports() {
+		if want := (Report{End: End{5, 30}, HoldsBase: partitions[i].ID == 0}); got != want {
+			t.Errorf("partition %d: %+v, want %+v", partitions[i].ID, got, want)
+		}
+	}
+}

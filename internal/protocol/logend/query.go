@@ -2,6 +2,7 @@ package logend
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,7 +13,7 @@ import (
 )
 
 const (
-	debuggingReplica = -2 // ListOffsets: any replica responds, with its log end
+	debuggingReplica = -2 // ListOffsets and OffsetForLeaderEpoch: any replica responds
 	localCopyReplica = -3 // Fetch: any replica responds, also above its high watermark
 	latest           = -1
 	fetchBytes       = 8 << 20
@@ -27,6 +28,8 @@ type Partition struct {
 	ID      int32
 	// LeaderEpoch is the current one. A broker responds only once it has applied it, and from then on its log cannot change.
 	LeaderEpoch int32
+	// Base is the end of another replica's log. If it has records, the report says whether this log holds them all.
+	Base End
 }
 
 // Report is what a broker said about one partition. End is valid when Err is nil, or with Damaged.
@@ -37,6 +40,8 @@ type Report struct {
 	Damaged bool
 	// LacksPrefix means that the log has lost its oldest segments, so an intact one with the same end is better.
 	LacksPrefix bool
+	// HoldsBase means that the log begins with Partition.Base, apart from records that retention has deleted.
+	HoldsBase bool
 }
 
 // Loading reports whether the broker is still opening the log.
@@ -56,6 +61,7 @@ type Query struct {
 	reports    []Report
 	pending    map[name]int // index into partitions
 	listed     bool
+	holdsBase  map[name]bool // nil until the broker has compared its logs
 }
 
 // NewQuery returns a query for partitions, which are grouped by topic.
@@ -68,7 +74,12 @@ func NewQuery(partitions []Partition) *Query {
 }
 
 // Reports returns one report for each partition, in their order.
-func (q *Query) Reports() []Report { return q.reports }
+func (q *Query) Reports() []Report {
+	for i, p := range q.partitions {
+		q.reports[i].HoldsBase = q.holdsBase[name{p.Topic, p.ID}]
+	}
+	return q.reports
+}
 
 // Next returns the next request, or nil when the query is finished.
 func (q *Query) Next() kmsg.Request {
@@ -77,6 +88,8 @@ func (q *Query) Next() kmsg.Request {
 		return nil
 	case q.listed:
 		return q.fetchRequest()
+	case q.holdsBase == nil && slices.ContainsFunc(q.partitions, hasBase):
+		return q.requestComparison()
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version, req.ReplicaID = req.MaxVersion(), debuggingReplica
@@ -120,6 +133,8 @@ func (q *Query) Handle(res kmsg.Response, err error) {
 		q.handleOffsets(res)
 	case *kmsg.FetchResponse:
 		q.handleFetch(res)
+	case *kmsg.OffsetForLeaderEpochResponse:
+		q.handleComparison(res)
 	default:
 		q.fail(errNoResponse)
 	}

@@ -109,8 +109,19 @@ func (r *Replica) EndOffsetForEpoch(currentEpoch, epoch int32) (storage.EpochEnd
 	if err := r.CheckEpoch(currentEpoch); err != nil {
 		return storage.EpochEnd{Epoch: None, EndOffset: -1}, err
 	}
+	return r.FindEpochEnd(epoch), nil
+}
+
+// FindEpochEnd returns where a leader epoch ends in this replica's log, whatever its role.
+func (r *Replica) FindEpochEnd(epoch int32) storage.EpochEnd {
 	log := r.Log()
-	return hideDeleted(log.EndOffsetForEpoch(epoch), epoch, log.LogStart()), nil
+	return hideDeleted(log.EndOffsetForEpoch(epoch), epoch, log.LogStart())
+}
+
+// IsLeaderlessIn reports whether a leader epoch is the current one, and has no leader. The log cannot change in it.
+func (r *Replica) IsLeaderlessIn(epoch int32) bool {
+	s := r.status.Load()
+	return s.LeaderEpoch == epoch && s.Leader == None
 }
 
 // PrepareDeleteRecords requests the log start for a later DeleteRecords, and returns the offset that before stands for. Calling

@@ -94,6 +94,9 @@ func (l *loading) find() error {
 	if err := l.consumeMarker(); err != nil {
 		return err
 	}
+	if err := l.removeCopiedFlushMark(); err != nil {
+		return err
+	}
 	l.recovery, l.pointsLost = l.readOffsets(checkpoint.RecoveryPointFile, "every log is recovered from its start")
 	if l.pointsLost { // nothing would show that logs are gone too
 		if err := d.removeFlushMark(); err != nil {

@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/journal"
 )
 
@@ -31,21 +32,23 @@ const maxMarkedStarts = 32
 //   - The mark is removed before anything erases the evidence of a loss, such as a checkpoint above a log's end.
 //   - It counts only if it names the broker's last registration. So it says nothing after a run of another program,
 //     or in a copy of the directory from an earlier run.
+//   - A copy of the files may be a backup from any moment of the same run, so the start removes the mark from it.
 //
 // For example, a broker joins in epoch 7, and loses power. Its next process adds its incarnation to starts, registers
 // in epoch 9, and loses power again before it has stored that epoch. The third process finds the incarnation of
 // registration 9 in the mark, and so knows that nobody else has used the logs.
 type flushMark struct {
 	epoch    int64       // the broker epoch in which it was stored
+	born     int64       // the birth time of the directory's meta.properties, or 0 if that is unknown
 	stopping bool        // the process of that epoch has asked for a controlled shutdown
 	closed   bool        // every log was synced since, and the journal removed
 	starts   []uuid.UUID // the later incarnations, the newest first
 	topics   topicset.Set
 }
 
-// encode returns one line, such as "epoch=7 stopping start=ID start=ID topics=except:a,b".
+// encode returns one line, such as "epoch=7 born=1798761600000000000 stopping start=ID start=ID topics=except:a,b".
 func (m flushMark) encode() []byte {
-	line := fmt.Appendf(nil, "epoch=%d", m.epoch)
+	line := fmt.Appendf(nil, "epoch=%d born=%d", m.epoch, m.born)
 	if m.stopping {
 		line = append(line, " stopping"...)
 	}
@@ -70,6 +73,8 @@ func decodeFlushMark(text string) flushMark {
 		switch key, value, _ := strings.Cut(field, "="); key {
 		case "epoch":
 			m.epoch, err = strconv.ParseInt(value, 10, 64)
+		case "born":
+			m.born, err = strconv.ParseInt(value, 10, 64)
 		case "stopping":
 			m.stopping = true
 		case "closed":
@@ -190,8 +195,14 @@ func (d *Dir) MarkFlushed(brokerEpoch int64, topics topicset.Set) bool {
 		d.warnOfUnmarked(err)
 		return false
 	}
+	born, err := d.findBirthTime()
+	if err != nil {
+		d.warnOfUnmarked(err)
+		return false
+	}
 	d.markMu.Lock()
-	stored, err := d.writeFlushMarkHeld(flushMark{epoch: brokerEpoch, stopping: d.stopping.Load(), topics: topics})
+	mark := flushMark{epoch: brokerEpoch, born: born, stopping: d.stopping.Load(), topics: topics}
+	stored, err := d.writeFlushMarkHeld(mark)
 	d.markMu.Unlock()
 	if err != nil {
 		d.set.Fail(d, err)
@@ -232,6 +243,28 @@ func (d *Dir) removeFlushMark() error {
 		return err
 	}
 	return d.o.FS.SyncDir(d.Path)
+}
+
+// findBirthTime uses meta.properties, because the directory itself is often a mount point that outlasts a restore.
+func (d *Dir) findBirthTime() (int64, error) {
+	return d.o.FS.BirthTime(filepath.Join(d.Path, checkpoint.MetaFile))
+}
+
+// removeCopiedFlushMark removes a mark that was stored in other files than these.
+func (l *loading) removeCopiedFlushMark() error {
+	d := l.dir
+	mark := d.readFlushMark()
+	if mark.born == 0 {
+		return nil
+	}
+	born, err := d.findBirthTime()
+	if err != nil || born == 0 || born == mark.born {
+		return err
+	}
+	if !l.hadMarker {
+		d.log.Warn("the log directory is a copy of a running node's, so it may lack acknowledged records", "dir", d.Path)
+	}
+	return d.removeFlushMark()
 }
 
 // noteIncompleteJournal removes the mark, unless that is closed and so needs no journal.

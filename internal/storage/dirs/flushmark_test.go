@@ -106,6 +106,11 @@ func TestFlushMarkCountsOnlyForTheLastRegistration(t *testing.T) {
 		"wiped disk":    {func(n *node) { n.formatEmpty("/b", idOfB) }, first, false},
 		"replaced disk": {func(n *node) { n.formatEmpty("/b", newID) }, first, false},
 
+		"files restored from a backup": {func(n *node) {
+			const name = "/b/" + checkpoint.MetaFile
+			text, err := vfs.ReadFile(n.disk, name)
+			noError(t, err, vfs.WriteFileAtomic(n.disk, name, text))
+		}, first, false},
 		"a start without a quorum, and a clean stop": {func(n *node) {
 			noError(t, n.restart(second).Close(-1))
 		}, first, true},

@@ -130,7 +130,7 @@ func (c *copier) node(n *node) *node {
 	if n2 := c.done[n]; n2 != nil {
 		return n2
 	}
-	n2 := &node{fs: c.to, dir: n.dir, mtime: n.mtime}
+	n2 := &node{fs: c.to, dir: n.dir, born: n.born, mtime: n.mtime}
 	c.done[n] = n2
 	if !n.dir {
 		n2.data = survivingData(n, c.dice)

@@ -339,6 +339,17 @@ func (n *node) syncTree() {
 	}
 }
 
+// BirthTime implements vfs.FS.
+func (f *FS) BirthTime(name string) (int64, error) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	n, err := f.walkLocked(split(name))
+	if err != nil {
+		return 0, pathErr("statx", name, err)
+	}
+	return n.born.UnixNano(), nil
+}
+
 // Session implements vfs.FS: it lasts until Crash.
 func (f *FS) Session(dir string) (string, error) {
 	f.mu.RLock()

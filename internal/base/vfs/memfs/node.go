@@ -14,8 +14,9 @@ import (
 
 // node is a file or a directory, whatever its names are.
 type node struct {
-	fs  *FS
-	dir bool
+	fs   *FS
+	dir  bool
+	born time.Time
 
 	// Of a directory; guarded by FS.mu. names is what processes see, sure what a power cut leaves.
 	names, sure map[string]*node
@@ -38,7 +39,8 @@ type dataOp struct {
 }
 
 func (f *FS) newNode(dir bool) *node {
-	n := &node{fs: f, dir: dir, mtime: f.now()}
+	now := f.now()
+	n := &node{fs: f, dir: dir, born: now, mtime: now}
 	if dir {
 		n.names, n.sure = map[string]*node{}, map[string]*node{}
 	}
