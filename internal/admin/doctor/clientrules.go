@@ -55,7 +55,7 @@ var clientRules = []noticeRule{
 	{
 		kind: notice.CertificateExpiring, state: true, title: "a certificate of listener %s expires soon",
 		effect: "after that, new TLS connections fail",
-		fix:    "replace the keystore; for a bundle, run weir cluster renew (docs/operate/cluster.md)",
+		fix:    "replace the keystore; for a bundle, run weir cluster renew (docs/operate/routine.md)",
 		refine: func(c *Cluster, n Notice, f *Finding) bool {
 			at, ok := n.expiry()
 			if ok && at.Sub(c.Now) < 24*time.Hour {
