@@ -7,6 +7,7 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -59,7 +60,9 @@ func TestEntriesAreComplete(t *testing.T) {
 	}
 	for _, s := range List() {
 		for _, e := range s.Entries {
-			if e.Since == "" || !strings.Contains(string(changelog), "\n## "+string(e.Since)) {
+			// A recent release has a section, and an earlier one a row with its commit.
+			version := regexp.QuoteMeta(string(e.Since)) + `(\.0)?`
+			if e.Since == "" || !regexp.MustCompile(`(?m)^(## `+version+`$|\| `+version+" \\| `[0-9a-f]{8}` \\|)").Match(changelog) {
 				t.Errorf("%s: the changelog has no release %q", e.Value, e.Since)
 			}
 			if (s.Kafka == "") == (e.Kafka == "") {
