@@ -43,7 +43,7 @@ its start. Each row is one run, and only Weir has a test build whose disk can be
 ## With stock clients
 
 This is what applications with default client settings see when a machine dies, directly and
-[behind a proxy](../operate/failures.md#free-clients-with-a-proxy).
+[behind a proxy](../operate/failures.md#unblock-clients-with-a-proxy).
 %s
 ## A killed process
 

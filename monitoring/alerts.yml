@@ -389,4 +389,4 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is scraped without a login, so alerts on topics and groups cannot fire."
-          action: "Give Prometheus a user with Describe on the cluster; see Logging in, in docs/operate/monitoring.md."
+          action: "Give Prometheus a user with Describe on the cluster; see Authentication, in docs/operate/monitoring.md."
