@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -18,6 +19,8 @@ var (
 	setFlag      = flag.String("set", "", "KEY=VALUE pairs for every server.properties, separated by commas")
 	roundsFlag   = flag.Int("rounds", 0, "rounds of every workload, instead of its own number")
 	smallFlag    = flag.Bool("small", false, "one tiny round of each workload")
+	capFlag      = flag.Float64("cap", 0, "cores for each cluster in the capped paired loads, instead of the default")
+	warmFlag     = flag.Duration("warm", 0, "limit of the warm-up for the paired loads, instead of the default")
 )
 
 func TestMain(m *testing.M) {
@@ -43,13 +46,19 @@ func parseOptions(t *testing.T) options {
 	list := func(s string) []string { return strings.FieldsFunc(s, func(r rune) bool { return r == ',' }) }
 	o := options{
 		only: list(*onlyFlag), alone: side(*systemFlag) == weirSide, baseline: *baselineFlag, props: map[string]string{},
-		rounds: *roundsFlag, short: *smallFlag,
+		rounds: *roundsFlag, short: *smallFlag, capCores: *capFlag, warmLimit: *warmFlag,
 	}
 	if *systemFlag != "" && (!o.alone || o.baseline != "") {
 		t.Fatalf("-system must be weir, and excludes -baseline; got %q", *systemFlag)
 	}
 	if o.rounds < 0 {
 		t.Fatalf("-rounds must be positive; got %d", o.rounds)
+	}
+	if o.capCores != 0 && o.capCores < 0.01 { // the smallest quota of a cgroup
+		t.Fatalf("-cap must be at least 0.01; got %g", o.capCores)
+	}
+	if o.warmLimit < 0 {
+		t.Fatalf("-warm must be positive; got %v", o.warmLimit)
 	}
 	for _, pair := range list(*setFlag) {
 		key, value, ok := strings.Cut(pair, "=")
@@ -73,17 +82,31 @@ func TestBench(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var measured results
-	store := openStore(t, o, selected)
-	r := runner{options: o, save: func(t *testing.T, r *result) {
-		measured = append(measured, r)
-		if err := store.save(r); err != nil {
+	loads, err := o.selectPaired()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var paired, measured results
+	if len(loads) > 0 {
+		save := saveTo(openStore(t, o.pairedScope(loads)), &paired)
+		t.Run(pairedName, func(t *testing.T) { runPaired(t, o, loads, save) })
+	}
+	if len(selected) > 0 {
+		r := runner{options: o, save: saveTo(openStore(t, o.groupScope(selected)), &measured)}
+		r.run(t, selected)
+	}
+	if err := errors.Join(printResults(os.Stdout, selected, measured), printPaired(os.Stdout, paired)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// saveTo returns a function that stores a result, and adds it to a list.
+func saveTo(s *store, measured *results) func(*testing.T, *result) {
+	return func(t *testing.T, r *result) {
+		*measured = append(*measured, r)
+		if err := s.save(r); err != nil {
 			t.Error(err)
 		}
-	}}
-	r.run(t, selected)
-	if err := printResults(os.Stdout, selected, measured); err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -6,6 +6,11 @@
 //	run.go          starting a group's nodes and alternating the rounds
 //	warm.go         warming up, and keeping one round from affecting the next
 //	meter.go        what a round costs; proc.go reads it from the kernel
+//	paired.go       loading two clusters at once; pairedloads.go has the loads, and pairedclients.go their clients
+//	pairedwarm.go   their warm-up; pairedmeter.go reads their counters, and pairedpage.go shows their results
+//	interval.go     the mean of paired ratios, and its confidence interval
+//	cgroup.go       capping a cluster; interrupt.go cleans up after a signal
+//	disk.go         the bytes that the disk writes
 //	floor.go        a server that only copies; floorsync.go syncs for it, and child.go runs it as a process
 //	bucket.go       an S3 store that only sends files
 //	gapwriter.go    writers that measure how long a fault stops writes
@@ -15,4 +20,5 @@
 //	conn.go         the built-in client, with produce.go, fetch.go and batches.go
 //
 // To add a workload, enter it in workloads.go. Its round calls Bench.throughput or Bench.put, and deletes what it wrote.
+// A paired load goes into pairedloads.go, and usually needs only a connector for writeLoad.
 package bench

@@ -14,7 +14,7 @@ const (
 )
 
 // renderDocs returns every page that shows results, by file name. It reads the other text of the READMEs from root.
-func renderDocs(root string, f resultFile) (map[string]string, error) {
+func renderDocs(root string, f, paired resultFile) (map[string]string, error) {
 	pauses, err := readPauses()
 	if err != nil {
 		return nil, err
@@ -24,16 +24,18 @@ func renderDocs(root string, f resultFile) (map[string]string, error) {
 		return nil, err
 	}
 	others := summarizeOthers(f.Results) + backups
+	goals := markdown(goalTable(groups(), f.Results, side.title), 4)
+	summary := fmt.Sprintf(summaryPage, f.conditions(), summarizePaired(paired), summarizeKafka(f.Results), others)
 	pages := map[string]string{
-		summaryFile: fmt.Sprintf(summaryPage, f.conditions(), summarizeKafka(f.Results), others),
-		tablesFile:  fmt.Sprintf(tablesPage, f.conditions(), markdown(goalTable(groups(), f.Results, side.title), 4), renderTables(f.Results)),
+		summaryFile: summary,
+		tablesFile:  fmt.Sprintf(tablesPage, f.conditions(), goals, renderPairedTables(paired)+renderTables(f.Results)),
 		pausesFile:  pauses.render(),
 	}
 	for name, text := range pages {
 		pages[name] = strings.ReplaceAll(text, "´", "`")
 	}
 	for _, r := range readmes {
-		if pages[r.file], err = r.render(root, f, pauses); err != nil {
+		if pages[r.file], err = r.render(root, f, paired, pauses); err != nil {
 			return nil, err
 		}
 	}
@@ -153,6 +155,13 @@ func summarizeOthers(all results) string {
 // disturbedPercent is the share of CPU time in other processes above which the page mentions it.
 const disturbedPercent = 15
 
+func (r *result) disturbanceNote() string {
+	if r.OthersPercent <= disturbedPercent {
+		return ""
+	}
+	return fmt.Sprintf("The kernel and other processes took %.0f %% of the CPU time.\n", r.OthersPercent)
+}
+
 func renderTables(all results) string {
 	var b strings.Builder
 	for _, g := range groups() {
@@ -169,9 +178,7 @@ func renderTables(all results) string {
 				rounds = max(rounds, len(r.Samples[weirSide]))
 			}
 			fmt.Fprintf(&b, "%d rounds with %s (´ONLY=%s´).\n%s", rounds, res.Describe(), w.name, res.compilerNote())
-			if res.OthersPercent > disturbedPercent {
-				fmt.Fprintf(&b, "The kernel and other processes took %.0f %% of the CPU time.\n", res.OthersPercent)
-			}
+			b.WriteString(res.disturbanceNote())
 			b.WriteString(markdown(res.table(side.title), 2))
 		}
 	}
@@ -196,7 +203,7 @@ A ratio is Weir's median divided by the other's: for rates higher is better, and
 the rest lower. A ratio is marked as noisy if the rounds of the two overlap, so that another run could reverse it.
 
 [The full results](../../bench/RESULTS.md) have the method, the spread of the rounds and the goals. [Pauses after a failure](pauses.md) have their own page.
-
+%s
 ## Compared with Apache Kafka
 
 The two systems take turns, with the same ´server.properties´. The rows that name Java or librdkafka use those clients' default settings.

@@ -15,11 +15,11 @@ var pageFlag = flag.Bool("page", false, "regenerate the pages that show bench/re
 
 // TestPage compares the pages with the results that they show.
 func TestPage(t *testing.T) {
-	f, err := readPublished()
+	files, err := readPublished()
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages := mustRender(t, f)
+	pages := mustRenderBoth(t, files[resultName], files[pairedName])
 	if *pageFlag {
 		if err := writeFiles("..", pages); err != nil {
 			t.Fatal(err)
@@ -34,7 +34,12 @@ func TestPage(t *testing.T) {
 
 func mustRender(t *testing.T, f resultFile) map[string]string {
 	t.Helper()
-	pages, err := renderDocs("..", f)
+	return mustRenderBoth(t, f, resultFile{})
+}
+
+func mustRenderBoth(t *testing.T, f, paired resultFile) map[string]string {
+	t.Helper()
+	pages, err := renderDocs("..", f, paired)
 	if err != nil {
 		t.Fatal(err)
 	}

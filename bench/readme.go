@@ -32,11 +32,21 @@ var headlines = []headline{
 	{"stream", rateRow, "write rate of a stream of 10 kB records", "连续写入 10 kB 消息的速率"},
 }
 
+// pairedHeadlines are the rows of the READMEs' table of paired loads.
+var pairedHeadlines = []headline{
+	{"java-capped", rateRow, "write rate of Java's producer, with capped brokers", "Java 生产者的写入速率（broker 的 CPU 受限）"},
+	{"java-capped", cpuRow, "the brokers' CPU time for those writes", "broker 处理这些写入的 CPU 时间"},
+	{"kcat-capped", rateRow, "write rate of librdkafka, with capped brokers", "librdkafka 的写入速率（broker 的 CPU 受限）"},
+	{"ack-uncapped", rateRow, "write rate of producers that await each record", "逐条等待确认的生产者的写入速率"},
+}
+
 // readme is the front page in one language.
 type readme struct {
 	file    string
 	measure string // heads the first column
 	synced  string // heads the column of an Apache Kafka that syncs each write
+	paired  string // heads the first column of the paired loads
+	ratio   string
 	noisy   string
 	opening string // the sentence with the start time and idle memory of Weir, and then of Apache Kafka
 	label   func(headline) string
@@ -48,6 +58,8 @@ var readmes = []readme{
 		file:    "README.md",
 		measure: "measure",
 		synced:  "Kafka with syncs",
+		paired:  "with both clusters under load at once",
+		ratio:   ratioHeading,
 		noisy:   " (too noisy to tell)",
 		opening: "A node starts in %s s and idles in %s MB, where Kafka [needs %s s and %s MB]",
 		label:   func(h headline) string { return h.english },
@@ -57,6 +69,8 @@ var readmes = []readme{
 		file:    "README.zh-CN.md",
 		measure: "指标",
 		synced:  "开启同步的 Kafka",
+		paired:  "两个集群同时承受负载",
+		ratio:   "比值（95% 置信区间）",
 		noisy:   "（波动太大，无法判断）",
 		opening: "节点启动只需 %s 秒，空闲时占用 %s MB 内存，而 Kafka [需要 %s 秒和 %s MB]",
 		label:   func(h headline) string { return h.chinese },
@@ -84,7 +98,7 @@ func (m readme) fillOpening(text string, start *result) (string, error) {
 }
 
 // render returns the page with the headlines, except those for which Apache Kafka was not warm.
-func (m readme) render(root string, f resultFile, pauses pauseResults) (string, error) {
+func (m readme) render(root string, f, paired resultFile, pauses pauseResults) (string, error) {
 	text, err := os.ReadFile(filepath.Join(root, m.file))
 	if err != nil {
 		return "", err
@@ -115,5 +129,21 @@ func (m readme) render(root string, f resultFile, pauses pauseResults) (string, 
 		}
 		lines = append(lines, []string{label, r.medianCell(weirSide), r.medianCell(kafkaSide), synced})
 	}
-	return before + readmeBegin + markdown(lines, 1) + m.pauses.render(pauses) + readmeEnd + after, nil
+	tables := markdown(lines, 1) + m.renderPaired(paired.Results) + m.pauses.render(pauses)
+	return before + readmeBegin + tables + readmeEnd + after, nil
+}
+
+// renderPaired returns a table of the paired loads in which Apache Kafka was warm, or nothing if there is none.
+func (m readme) renderPaired(all results) string {
+	lines := [][]string{{m.paired, all.weirTitle(), all.kafkaTitle(), m.ratio}}
+	for _, h := range pairedHeadlines {
+		res := all.find(h.workload)
+		if !res.isHeadline() {
+			continue
+		}
+		r := res.row(h.row)
+		ratio := r.pairedRatio(kafkaSide).String()
+		lines = append(lines, []string{m.label(h), r.meanCell(weirSide), r.meanCell(kafkaSide), ratio})
+	}
+	return markdown(lines, 1)
 }

@@ -38,6 +38,10 @@ type result struct {
 	Rows          []*row  `json:"rows"`
 
 	SyncedKafkaCPU usages `json:"synced_kafka_cpu,omitempty"`
+
+	// Only paired loads have these.
+	CapCores         float64 `json:"cap_cores,omitempty"`
+	WarmUpUnfinished bool    `json:"warm_up_unfinished,omitempty"`
 }
 
 // compiling returns the CPU times of the sides that have compilers.
@@ -45,7 +49,9 @@ func (r *result) compiling() map[side]*usages {
 	return map[side]*usages{kafkaSide: &r.KafkaCPU, syncedKafkaSide: &r.SyncedKafkaCPU}
 }
 
-func (r *result) cold(s side) bool { return s.isKafka() && r.compiling()[s].cold() }
+func (r *result) cold(s side) bool {
+	return s.isKafka() && (r.WarmUpUnfinished || r.compiling()[s].cold())
+}
 
 // dropOldestRound makes the first round of every side part of the warm-up.
 func (r *result) dropOldestRound() {
@@ -174,15 +180,19 @@ func (f figure) reaches(ratio, bound float64) bool {
 	return ratio <= bound
 }
 
+// sign returns what reaches compares with.
+func (f figure) sign() string {
+	if f.More {
+		return "≥"
+	}
+	return "≤"
+}
+
 // judge returns the goal's ratios beside their bounds, and the outcome.
 func (g goal) judge(res *result, name func(side) string) (ratios, outcome string) {
 	r := res.row(g.row)
 	if r == nil {
 		return "", notMeasured
-	}
-	sign := "≤"
-	if r.More {
-		sign = "≥"
 	}
 	var parts []string
 	outcome = goalMissed
@@ -200,13 +210,13 @@ func (g goal) judge(res *result, name func(side) string) (ratios, outcome string
 			outcome = goalNoisy
 		}
 		parts = append(parts,
-			fmt.Sprintf("%s × %s (at worst %.2f, goal %s %g)", readable(ratio), name(s), worst, sign, bound))
+			fmt.Sprintf("%s × %s (at worst %.2f, goal %s %g)", readable(ratio), name(s), worst, r.sign(), bound))
 	}
 	if len(parts) == 0 {
 		return "", notMeasured
 	}
 	if slices.ContainsFunc(res.others(), func(s side) bool { return g.bounds[s] != 0 && res.cold(s) }) {
-		outcome += ", but Apache Kafka was not warm"
+		outcome += notWarm
 	}
 	return strings.Join(parts, ", or "), outcome
 }
@@ -217,6 +227,7 @@ const (
 	goalNoisy   = "too noisy to tell"
 	goalMissed  = "missed"
 	notMeasured = "not measured"
+	notWarm     = ", but Apache Kafka was not warm" // follows another outcome
 )
 
 // goalTable returns a header and the goals of the groups.

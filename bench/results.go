@@ -18,7 +18,7 @@ import (
 
 const resultName = "bench"
 
-// resultFile is bench/results/bench.json.
+// resultFile is bench.json or paired.json in bench/results.
 type resultFile struct {
 	Machine testnode.Machine `json:"machine"`
 	Results results          `json:"workloads"`
@@ -38,12 +38,18 @@ func (all results) with(r *result) results {
 	return append(slices.DeleteFunc(all, func(old *result) bool { return old.Name == r.Name }), r)
 }
 
-// readPublished returns no results if there has been no run.
-func readPublished() (f resultFile, err error) {
-	if err = testnode.ReadResult(resultName, &f); errors.Is(err, fs.ErrNotExist) {
-		err = nil
+// readPublished returns both files of bench/results by name. One is empty if its loads have never run.
+func readPublished() (map[string]resultFile, error) {
+	files := map[string]resultFile{}
+	for _, name := range []string{resultName, pairedName} {
+		var f resultFile
+		err := testnode.ReadResult(name, &f)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		files[name] = f
 	}
-	return f, err
+	return files, nil
 }
 
 // store saves the results and their pages after each workload.
@@ -52,15 +58,43 @@ type store struct {
 	target string // root for a run that is published, otherwise a folder in test/out
 	source testnode.Source
 	kafka  string // empty if Apache Kafka does not run
-	file   resultFile
+	name   string // of the file that this run writes
+	files  map[string]resultFile
+}
+
+// scope is what a run contributes to one file of results.
+type scope struct {
+	name     string
+	whole    bool // it has all loads of the file
+	standard bool
+	kafka    bool // Apache Kafka runs
+}
+
+func (o options) isStandard() bool {
+	return !o.alone && o.baseline == "" && !o.short && o.rounds == 0 && len(o.props) == 0
+}
+
+func (o options) groupScope(selected []group) scope {
+	sites := slices.ContainsFunc(selected, func(g group) bool { return g.name == siteGroup().name })
+	return scope{
+		name: resultName, whole: len(o.only) == 0, standard: o.isStandard() && !sites,
+		kafka: hasRival(selected, kafkaSide),
+	}
+}
+
+func (o options) pairedScope(selected []pairedLoad) scope {
+	return scope{
+		name: pairedName, whole: len(selected) == len(pairedLoads()), standard: o.isStandard() && o.capCores == 0,
+		kafka: o.pairedRival() == kafkaSide,
+	}
 }
 
 // openStore decides whether the run is published. A whole run replaces the published results, and a part adds to them.
-func openStore(t testing.TB, o options, selected []group) *store {
+func openStore(t testing.TB, run scope) *store {
 	t.Helper()
 	root, rootErr := testnode.Root()
 	machine, machineErr := testnode.ReadMachine()
-	published, err := readPublished()
+	files, err := readPublished()
 	source, sourceErr := testnode.ReadSource(root)
 	if err := errors.Join(rootErr, machineErr, sourceErr, err); err != nil {
 		t.Fatal(err)
@@ -72,22 +106,23 @@ func openStore(t testing.TB, o options, selected []group) *store {
 		}
 		return strings.TrimSpace(string(out))
 	}
-	s := &store{root: root, target: root, source: source, file: resultFile{Machine: machine}}
-	if hasRival(selected, kafkaSide) {
+	s := &store{root: root, target: root, source: source, name: run.name, files: files}
+	if run.kafka {
 		s.kafka = clientlib.ReadKafkaRelease(t)
 	}
-	sites := slices.ContainsFunc(selected, func(g group) bool { return g.name == siteGroup().name })
+	published, fresh := files[run.name], resultFile{Machine: machine}
 	var obstacle string
 	switch {
-	case o.alone || o.baseline != "" || o.short || o.rounds > 0 || len(o.props) > 0 || sites:
+	case !run.standard:
 		obstacle = "this is not a standard run"
 	case git("status", "--porcelain", "--", "cmd", "internal", "go.mod") != "":
 		obstacle = "cmd, internal or go.mod has uncommitted changes"
-	case len(o.only) > 0 && len(published.Results) > 0 && published.Machine != machine:
+	case !run.whole && len(published.Results) > 0 && published.Machine != machine:
 		obstacle = "its other figures are from another machine"
-	case len(o.only) > 0:
-		s.file.Results = published.Results
+	case !run.whole:
+		fresh.Results = published.Results
 	}
+	files[run.name] = fresh
 	if obstacle != "" {
 		// the underscore keeps test/lint from checking its links
 		s.target = filepath.Join(root, "test", "out", "_bench")
@@ -98,16 +133,19 @@ func openStore(t testing.TB, o options, selected []group) *store {
 
 func (s *store) save(r *result) error {
 	r.Source, r.Kafka, r.Date = s.source, s.kafka, time.Now().UTC().Format(time.DateOnly)
-	s.file.Results = s.file.Results.with(r)
-	text, err := json.MarshalIndent(s.file, "", "  ")
+	file := s.files[s.name]
+	file.Results = file.Results.with(r)
+	s.files[s.name] = file
+	text, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {
 		return err
 	}
 	// The results come first, so that a fault in a page does not lose them.
-	if err := writeFiles(s.target, map[string]string{"bench/results/" + resultName + ".json": string(text) + "\n"}); err != nil {
+	path := "bench/results/" + s.name + ".json"
+	if err := writeFiles(s.target, map[string]string{path: string(text) + "\n"}); err != nil {
 		return err
 	}
-	pages, err := renderDocs(s.root, s.file)
+	pages, err := renderDocs(s.root, s.files[resultName], s.files[pairedName])
 	if err != nil {
 		return err
 	}

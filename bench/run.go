@@ -43,6 +43,10 @@ type options struct {
 	rounds   int               // replaces each workload's number, unless 0
 	short    bool              // one tiny round: shows that a workload runs, measures nothing
 	smoke    bool              // leaves out workloads that need more than Go
+
+	// These replace the defaults of the paired loads, unless they are 0.
+	capCores  float64
+	warmLimit time.Duration
 }
 
 // Bench is one side of a group. T is the test of the workload that is running.

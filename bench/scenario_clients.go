@@ -95,7 +95,7 @@ func javaProducer(b *Bench) func() {
 
 // kcat measures librdkafka. The time includes the start of the process, which takes milliseconds.
 func (b *Bench) kcat(tp topic, bytes int64, args ...string) (out []byte) {
-	cmd := exec.Command("kcat", append([]string{"-b", b.System.Bootstrap()[0], "-t", tp.name}, args...)...)
+	cmd := b.newKcat(tp, args...)
 	b.throughput(func() work {
 		start := time.Now()
 		out = b.output(cmd)

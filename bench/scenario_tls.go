@@ -144,7 +144,7 @@ const openingOperations = 10
 
 // newSmallRecord returns a record with a random key, which spreads the records over the partitions.
 func newSmallRecord() *kgo.Record {
-	return kgo.KeySliceRecord(fmt.Append(nil, rand.Uint64()), make([]byte, 300))
+	return kgo.KeySliceRecord(fmt.Append(nil, rand.Uint64()), make([]byte, smallValueBytes))
 }
 
 // smallClients has each client write a few records a second to a topic of its own, and read them in a group.

@@ -10,14 +10,15 @@ publish = rm -f $(1:%=test/out/%-pauses.json); $2 || failed=1; \
   cp $(1:%=test/out/%-pauses.json) bench/results/ || failed=1; \
   $(GO) test -count=1 -vet=off ./bench -run '^TestPage$$' -page && test -z "$$failed"
 
-# make bench ONLY=java,syncs BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1
-bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (about 65 minutes)
+# make bench ONLY=java,syncs BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1 CAP=0.4 WARM=15m
+bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (up to 100 minutes)
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
 	  TMPDIR=$$data WEIR_BIN='$(abspath $(BIN))' $(if $(findstring site,$(ONLY)),WEIR_TIMED=1 WEIR_NAMESPACES=1 unshare --net --mount) \
-	  ../bin/weir-bench -test.run '^TestBench$$' -test.v -test.timeout 120m -full \
+	  ../bin/weir-bench -test.run '^TestBench$$' -test.v -test.timeout 240m -full \
 	  -only '$(ONLY)' -system '$(SYSTEM)' -baseline '$(abspath $(BASELINE))' -set '$(SET)' \
-	  $(if $(SMALL),-small='$(SMALL)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
+	  $(if $(SMALL),-small='$(SMALL)') $(if $(ROUNDS),-rounds '$(ROUNDS)') \
+	  $(if $(CAP),-cap '$(CAP)') $(if $(WARM),-warm '$(WARM)')
 
 # These tests also run without their limits, in the other targets of their packages.
 TIMED_NODES := ^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*FencedEarly|KilledAndBack)$$

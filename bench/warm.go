@@ -30,15 +30,21 @@ type usage struct {
 
 type usages []usage
 
-func (rounds usages) compilerPercent() float64 {
-	var all, compiling float64
+func (rounds usages) total() usage {
+	var all usage
 	for _, u := range rounds {
-		all, compiling = all+u.Seconds, compiling+u.Compiling
+		all.Seconds += u.Seconds
+		all.Compiling += u.Compiling
 	}
-	if all == 0 {
+	return all
+}
+
+func (rounds usages) compilerPercent() float64 {
+	all := rounds.total()
+	if all.Seconds == 0 {
 		return 0
 	}
-	return 100 * compiling / all
+	return 100 * all.Compiling / all.Seconds
 }
 
 func (rounds usages) cold() bool { return rounds.compilerPercent() >= coldPercent }
@@ -119,9 +125,7 @@ func (b *Bench) quiesce() {
 	if b.short {
 		return
 	}
-	dir, err := os.Open(os.TempDir())
-	b.check(err)
-	b.check(errors.Join(unix.Syncfs(int(dir.Fd())), dir.Close()))
+	b.check(syncDisk())
 	const window, idleShare, mostWindows = 50 * time.Millisecond, 0.15, 20
 	for range mostWindows {
 		before := b.cpu()

@@ -258,7 +258,10 @@ func (o options) selectGroups() ([]group, error) {
 		candidates = append(candidates, siteGroup())
 	}
 	var selected []group
-	var known []string
+	known := []string{pairedName}
+	for _, l := range pairedLoads() {
+		known = append(known, l.name)
+	}
 	for _, g := range candidates {
 		known = append(known, g.name)
 		var kept []workload
