@@ -62,7 +62,8 @@ func TestEntriesAreComplete(t *testing.T) {
 		for _, e := range s.Entries {
 			// A recent release has a section, and an earlier one a row with its commit.
 			version := regexp.QuoteMeta(string(e.Since)) + `(\.0)?`
-			if e.Since == "" || !regexp.MustCompile(`(?m)^(## `+version+`$|\| `+version+" \\| `[0-9a-f]{8}` \\|)").Match(changelog) {
+			release := regexp.MustCompile(`(?m)^(## ` + version + `$|\| ` + version + " \\| `[0-9a-f]{8}` \\|)")
+			if e.Since == "" || !release.Match(changelog) {
 				t.Errorf("%s: the changelog has no release %q", e.Value, e.Since)
 			}
 			if (s.Kafka == "") == (e.Kafka == "") {
