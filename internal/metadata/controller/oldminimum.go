@@ -71,7 +71,7 @@ func hasOldMinimum(img *image.Image, voters []int32) bool {
 // must have three replicas in sync. It then has one to spare, and no ELR that was chosen under the old minimum. So
 // unlike a request, this clears no ELR, and a partition of another topic keeps the one that it needs for a leader.
 func replaceOldMinimum(img *image.Image, voters []int32) (recs []records.Versioned) {
-	if !hasOldMinimum(img, voters) || countBrokers(img) < config.DefaultReplicas {
+	if !hasOldMinimum(img, voters) || img.NumBrokers() < config.DefaultReplicas {
 		return nil // with fewer brokers, the built-in minimum is 1 too
 	}
 	lacksSpare := func(p *image.Partition) bool { return len(p.ISR) < config.DefaultReplicas }
@@ -88,13 +88,6 @@ func replaceOldMinimum(img *image.Image, voters []int32) (recs []records.Version
 	// The small topics go first, because these records need not become visible together.
 	cluster := image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keyMinISR, new(meaning.BuiltInMinISR))
 	return append(recs, cluster, settleMinimum())
-}
-
-func countBrokers(img *image.Image) (n int) {
-	for range img.Brokers() {
-		n++
-	}
-	return n
 }
 
 // mayReplaceMinimum reports whether this controller's own file leaves the minimum to the default.
