@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -22,6 +23,9 @@ const (
 	// Releases may be maxReleaseDebt CPU seconds ahead of collectorShare.
 	minReleaseCost = 0.05
 	maxReleaseDebt = 0.5
+	// busyShare is the share of one core above which a node is under load. Large writes allocate too little to show
+	// that, because their buffers are pooled, and a release would drop just those.
+	busyShare = 0.05
 )
 
 // keepSpareHeap allocates the spare heap and adapts the collector to the load, until stop is called. A GOGC in the
@@ -66,7 +70,8 @@ type heapSample struct {
 	live       float64 // bytes after the last collection, without the spare heap
 	allocated  float64 // bytes since the start
 	cycles     float64
-	cpuSeconds float64 // of the collector
+	cpuSeconds float64       // of the collector
+	used       time.Duration // the processor time of the process
 }
 
 func readHeap() heapSample {
@@ -77,8 +82,14 @@ func readHeap() heapSample {
 	metrics.Read(s)
 	return heapSample{
 		at: time.Now(), live: max(float64(s[0].Value.Uint64())-spareHeap, 0), allocated: float64(s[1].Value.Uint64()),
-		cycles: float64(s[2].Value.Uint64()), cpuSeconds: s[3].Value.Float64(),
+		cycles: float64(s[2].Value.Uint64()), cpuSeconds: s[3].Value.Float64(), used: readProcessorTime(),
 	}
+}
+
+func readProcessorTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for wrong arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // heapPacer gives the heap as much headroom as keeps the collector within collectorShare, and never more than GOGC=100 would.
@@ -93,6 +104,7 @@ type heapPacer struct {
 // step returns the value for GOGC, and whether a burst of work has ended and its memory should return to the system.
 func (p *heapPacer) step(now heapSample) (percent int, release bool) {
 	allocated := now.allocated - p.last.allocated
+	isBusy := (now.used - p.last.used).Seconds() > busyShare*now.at.Sub(p.last.at).Seconds()
 	if cycles := now.cycles - p.last.cycles; cycles > 0 {
 		p.cycleCost = (now.cpuSeconds - p.last.cpuSeconds) / cycles
 	}
@@ -102,7 +114,7 @@ func (p *heapPacer) step(now heapSample) (percent int, release bool) {
 
 	if allocated > max(minHeadroom, now.live)/16 {
 		p.burst += allocated
-	} else if p.burst > max(minHeadroom, now.live/8) && p.debt <= maxReleaseDebt {
+	} else if !isBusy && p.burst > max(minHeadroom, now.live/8) && p.debt <= maxReleaseDebt {
 		p.burst, release = 0, true
 		p.debt += max(2*p.cycleCost, minReleaseCost)
 	}

@@ -85,3 +85,18 @@ func TestReleasesOnABurstyNodeStayWithinTheCollectorShare(t *testing.T) {
 		}
 	}
 }
+
+func TestBusyNodeKeepsItsPooledBuffers(t *testing.T) {
+	h := newPacedHeap(40<<20, 0.04)
+	h.allocate(100 << 20)
+	for range 10 {
+		s := h.last
+		s.at, s.used = s.at.Add(paceInterval), s.used+paceInterval/10
+		if _, release := h.step(s); release {
+			t.Fatal("memory is released under a load that allocates nothing")
+		}
+	}
+	if _, release := h.allocate(0); !release {
+		t.Error("memory is kept after that load")
+	}
+}
