@@ -100,7 +100,7 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 	if err := l.rollWithSourceLocked(a.Arrival); err != nil {
 		return Appended{}, err
 	}
-	if err := l.writeLocked(&in); err != nil {
+	if err := l.writeLocked(&in, a); err != nil {
 		return Appended{}, err
 	}
 	l.backdateLocked(a.Arrival)
@@ -174,10 +174,10 @@ func (l *Log) admit(e batch.Entry, a Append, next int64) (first int64, stop bool
 }
 
 // writeLocked is the one write, and what follows from it.
-func (l *Log) writeLocked(in *incoming) error {
+func (l *Log) writeLocked(in *incoming, a Append) error {
 	v := &l.draft
 	seg := v.active()
-	if err := seg.AppendVerified(in.bytes, in.last, l.clock); err != nil {
+	if err := l.appendToSegmentLocked(seg, in, a); err != nil {
 		return l.diskLocked("append", err)
 	}
 	if err := l.producers.applyLocked(in.bytes, seg); err != nil {

@@ -20,6 +20,7 @@ type Local struct {
 	buffers  *segment.Buffers
 	batches  *batch.Pool // may be nil
 	searched searchedTxns
+	readers  readers
 	rand     Rand  // guarded by mu
 	jitterMs int64 // taken off segment.ms of the active segment; guarded by mu
 }

@@ -40,6 +40,7 @@ func onView[T any](latest *atomic.Pointer[view], read func(v *view) (T, error)) 
 }
 
 func (ls *Local) readView(v *view, from int64, maxBytes int, upTo int64, minOne bool, walk *batchWalk) (ReadResult, error) {
+	ls.readers.note()
 	if from < v.localStart() || from > v.logEnd {
 		return ReadResult{}, v.rangeError(ls.name, from)
 	}

@@ -16,3 +16,8 @@ func (OSFile) AdviseSequential() {}
 
 // StartWriteback leaves the writing to the system.
 func (OSFile) StartWriteback(int64) error { return nil }
+
+// AdviseUncached is always declined.
+func (OSFile) AdviseUncached(bool) bool { return false }
+
+func (o OSFile) writeUncached(p []byte, off int64) (int, error) { return o.f.WriteAt(p, off) }

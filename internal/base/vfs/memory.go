@@ -35,3 +35,4 @@ func (*memoryFile) Close() error                       { return nil }
 func (*memoryFile) Stamp() (Stamp, bool)               { return Stamp{}, false }
 func (*memoryFile) Cached(_, _ int64) bool             { return true }
 func (*memoryFile) AdviseSequential()                  {}
+func (*memoryFile) AdviseUncached(bool) bool           { return false }

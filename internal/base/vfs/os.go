@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -19,19 +20,41 @@ type osFS struct {
 }
 
 // OSFile is what OS opens: an *os.File, with its descriptor for sendfile(2).
-type OSFile struct{ f *os.File }
+type OSFile struct {
+	f      *os.File
+	direct *directState
+}
+
+// directState is what AdviseUncached has asked for, and has found out.
+type directState struct {
+	isOn    atomic.Bool
+	support atomic.Int32
+}
+
+const (
+	directUntried int32 = iota
+	directWorks
+	directRefused
+)
 
 var _ interface {
 	File
 	Fd() uintptr
 } = OSFile{}
 
-func (o OSFile) ReadAt(p []byte, off int64) (int, error)  { return o.f.ReadAt(p, off) }
-func (o OSFile) WriteAt(p []byte, off int64) (int, error) { return o.f.WriteAt(p, off) }
-func (o OSFile) Close() error                             { return o.f.Close() }
-func (o OSFile) Truncate(size int64) error                { return o.f.Truncate(size) }
-func (o OSFile) Stat() (fs.FileInfo, error)               { return o.f.Stat() }
-func (o OSFile) Name() string                             { return o.f.Name() }
+func (o OSFile) ReadAt(p []byte, off int64) (int, error) { return o.f.ReadAt(p, off) }
+func (o OSFile) Close() error                            { return o.f.Close() }
+func (o OSFile) Truncate(size int64) error               { return o.f.Truncate(size) }
+func (o OSFile) Stat() (fs.FileInfo, error)              { return o.f.Stat() }
+func (o OSFile) Name() string                            { return o.f.Name() }
+
+// WriteAt implements File.
+func (o OSFile) WriteAt(p []byte, off int64) (int, error) {
+	if o.direct.isOn.Load() {
+		return o.writeUncached(p, off)
+	}
+	return o.f.WriteAt(p, off)
+}
 
 // Fd is the descriptor; valid until Close.
 func (o OSFile) Fd() uintptr { return o.f.Fd() }
@@ -44,7 +67,7 @@ func (osFS) Open(name string, flag int, perm os.FileMode) (File, error) {
 	for {
 		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, uint32(perm.Perm()))
 		if err == nil {
-			return OSFile{os.NewFile(uintptr(fd), name)}, nil
+			return OSFile{os.NewFile(uintptr(fd), name), new(directState)}, nil
 		}
 		if !errors.Is(err, unix.EINTR) {
 			return nil, &fs.PathError{Op: "open", Path: name, Err: err}

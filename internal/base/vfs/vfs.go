@@ -91,6 +91,9 @@ type File interface {
 	Cached(off, n int64) bool
 	// AdviseSequential asks for more read-ahead, for as long as the file is open.
 	AdviseSequential()
+	// AdviseUncached asks that later writes bypass the page cache, or stop doing so. It reports whether they now do.
+	// Such a write saves processor time, but waits for the disk. It must lie beyond all that is read meanwhile.
+	AdviseUncached(isWanted bool) bool
 }
 
 // Stamp changes whenever any process writes or truncates a file, also if it restores the modification time. Two changes within

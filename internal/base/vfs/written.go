@@ -30,14 +30,26 @@ type span struct {
 
 // Add notes a successful write. If it overlaps an earlier one, it must have the same bytes there.
 func (w *Written) Add(p []byte, off int64) {
+	s := w.extend(off, int64(len(p)))
+	s.sum = crc32.Update(s.sum, castagnoli, p)
+}
+
+// AddSummed is Add for n bytes whose CRC-32C is known. It takes about as long as Add does for 4 KiB.
+func (w *Written) AddSummed(sum uint32, off, n int64) {
+	s := w.extend(off, n)
+	s.sum = joinCRCs(s.sum, sum, n)
+}
+
+// extend returns the span that now ends with n bytes at off. Its sum still lacks them.
+func (w *Written) extend(off, n int64) *span {
 	last := len(w.spans) - 1
 	if last < 0 || w.spans[last].to != off || off-w.spans[last].from >= maxSpan {
 		w.spans = append(w.spans, span{from: off, to: off})
 		last++
 	}
 	s := &w.spans[last]
-	s.to += int64(len(p))
-	s.sum = crc32.Update(s.sum, crc32.MakeTable(crc32.Castagnoli), p)
+	s.to += n
+	return s
 }
 
 // Check reads the writes back. It returns ErrLostWrite if f holds something else.
@@ -83,7 +95,7 @@ func (s span) check(f File) error {
 
 // sumRange returns the checksum of as much of a range as the file has.
 func sumRange(f File, from, to int64) (uint32, error) {
-	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	sum := crc32.New(castagnoli)
 	buf := make([]byte, min(to-from+1, 128<<10))
 	_, err := io.CopyBuffer(sum, io.NewSectionReader(f, from, to-from), buf)
 	return sum.Sum32(), err

@@ -2,9 +2,12 @@ package vfs_test
 
 import (
 	"bytes"
+	"hash/crc32"
+	"io"
 	"os"
 	"testing"
 
+	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
 )
@@ -37,4 +40,28 @@ func TestWrittenFindsEachChangeThatATruncationKeeps(t *testing.T) {
 			must(t, err)
 		}
 	}
+}
+
+func TestWrittenTakesKnownChecksumsOfAnyLength(t *testing.T) {
+	f, err := memfs.New().Open("/a", os.O_RDWR|os.O_CREATE, vfs.FileMode)
+	must(t, err)
+	var w vfs.Written
+	random, off := rng.New(1), int64(0)
+	for range 100 {
+		data := make([]byte, random.IntN(1<<random.IntN(21)))
+		_, err = io.ReadFull(random, data)
+		must(t, err)
+		_, err = f.WriteAt(data, off)
+		must(t, err)
+		if random.IntN(4) == 0 {
+			w.Add(data, off)
+		} else {
+			w.AddSummed(crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)), off, int64(len(data)))
+		}
+		off += int64(len(data))
+	}
+	must(t, w.Check(f))
+	_, err = f.WriteAt([]byte("changed"), off/2)
+	must(t, err)
+	wantErr(t, w.Check(f), vfs.ErrLostWrite)
 }

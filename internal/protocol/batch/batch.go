@@ -199,6 +199,9 @@ func (b Batch) Count() int32 { return b.i32(offCount) }
 // RecordBytes are the bytes behind the header, compressed as Codec says.
 func (b Batch) RecordBytes() []byte { return b[HeaderLen:] }
 
+// UncheckedLen is the length of the start of a batch that its CRC does not cover.
+const UncheckedLen = offAttributes
+
 // ComputeCRC is the CRC-32C of everything from the attributes on.
 func (b Batch) ComputeCRC() uint32 { return crc32.Update(0, castagnoli, b[offAttributes:]) }
 

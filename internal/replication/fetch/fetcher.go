@@ -3,7 +3,6 @@ package fetch
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -22,7 +21,6 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/follower"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
 )
 
 // A fetcher copies the partitions that one leader leads, one Fetch after another
@@ -40,9 +38,9 @@ type fetcher struct {
 
 	mu      sync.Mutex
 	changes []change
-	ready   bool               // changes are to be taken up now
-	writing *partition.Replica // see write
-	retired atomic.Bool        // set under mu and all.mu; see isolation.go
+	ready   bool                 // changes are to be taken up now
+	writing []*partition.Replica // see write
+	retired atomic.Bool          // set under mu and all.mu; see isolation.go
 
 	// See handoff.go.
 	outgoing    map[image.PartitionID]*following // guarded by all.mu
@@ -360,9 +358,7 @@ func (f *fetcher) answered(res kmsg.Response) {
 	f.heard()
 	f.noteRefusals(res.(*kmsg.FetchResponse))
 	f.noteLoad(res.(*kmsg.FetchResponse))
-	for _, a := range f.core.Response(f.nowMs(), res.(*kmsg.FetchResponse)) {
-		f.do(a)
-	}
+	f.doAll(f.core.Response(f.nowMs(), res.(*kmsg.FetchResponse)))
 	// The leader acknowledges DeleteRecords on the log start in the next fetch, so that must be durable. Waiting until all
 	// partitions have requested theirs takes one write for each log directory.
 	for _, a := range f.adopting {
@@ -517,100 +513,4 @@ func (f *fetcher) heard() {
 		f.o.Logger.Info("fetching from the leader again", "leader", f.key.leader)
 	}
 	f.all.see(f.key.leader, nil)
-}
-
-// do carries out one action on a partition's log, or begins to.
-func (f *fetcher) do(a follower.Action) {
-	p := f.parts[a.Key]
-	if p == nil {
-		f.core.Done(f.nowMs(), follower.Outcome{Action: a, Stop: true})
-		return
-	}
-	f.write(p.replica, func() { f.changeLog(a, p) })
-}
-
-func (f *fetcher) changeLog(a follower.Action, p *copied) {
-	if a.Kind == follower.StartRemote || a.Kind == follower.Append && f.prefersRemote(a, p) {
-		f.startRemote(a, p)
-		return
-	}
-	var at partition.Place
-	var lost int64
-	var err error
-	end := p.replica.Log().LogEnd()
-	switch a.Kind {
-	case follower.Append:
-		at, err = f.host.Append(p.replica, partition.FollowerAppend{
-			Records: a.Records, LeaderEpoch: a.LeaderEpoch, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
-			Arrival: storage.Arrival(a.Arrival),
-		})
-		if err == nil && at.Offset < end {
-			f.o.Logger.Warn("fetching the whole log again: "+
-				"compaction on the leader may have removed deletions that this replica lacks",
-				"partition", p.replica.String(), "leader", f.key.leader, "log_end", end, "from", at.Offset)
-		}
-		inSync := err == nil && at.Offset >= max(a.HighWatermark, end) // not if it has just been emptied
-		if inSync && !p.inSync {
-			f.host.CaughtUp(p.replica)
-		}
-		p.inSync = inSync
-		f.noteProgress(p)
-		if p.replica.ThrottledFollower() {
-			f.o.Throttle.Record(int64(len(a.Records)))
-		}
-		if (err == nil || storage.Transient(err)) && p.replica.Log().LogStartPending() {
-			f.adopting = append(f.adopting, adoption{a, err})
-			return
-		}
-	case follower.Truncate:
-		at, lost, err = p.replica.TruncateToLeader(a.LeaderEpoch, storage.EpochEnd{Epoch: a.Epoch, EndOffset: a.Offset}, a.LogStart)
-		if err == nil && at.Offset < end {
-			f.o.Logger.Info("truncated to the leader's log",
-				"partition", p.replica.String(), "leader", f.key.leader, "epoch", a.Epoch, "leader_log_end", a.Offset,
-				"from", at.Offset, "to", end-1)
-		}
-	case follower.Relocate:
-		f.astray = append(f.astray, &relocation{action: a, part: p, end: -1})
-		return
-	}
-	f.done(a, p, at, err, cut{end, lost})
-}
-
-// cut is what an action may have taken from a log's end.
-type cut struct {
-	end  int64 // the log's before
-	lost int64 // records that were committed as far as the replica knew
-}
-
-// done tells the core how an action ended.
-func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err error, c cut) {
-	if err == nil && c.end > at.Offset {
-		f.host.Truncated(c.end - at.Offset)
-	}
-	if c.lost > 0 {
-		f.o.Logger.Warn("committed records are lost after an unclean leader election: "+
-			"the new leader does not have them",
-			"partition", p.replica.String(), "leader", f.key.leader, "leader_epoch", a.LeaderEpoch, "from", at.Offset, "to", c.end-1, "committed", c.lost)
-		// A process that dies now must not come back with a high watermark of the history that was given up.
-		f.host.SaveHighWatermark(p.replica)
-	}
-	if err != nil {
-		at = p.replica.Place()
-	}
-	out := follower.Outcome{Action: a, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart}
-	switch {
-	case err == nil:
-	case errors.As(err, new(*partition.EpochError)), errors.Is(err, storage.ErrClosed):
-		out.Stop = true
-	case errors.As(err, new(*storage.BadBatchError)):
-		f.o.Logger.Error("the leader sent an invalid record batch; retrying",
-			"partition", p.replica.String(), "leader", f.key.leader, "err", err)
-		out.Failed = true
-	default:
-		f.o.Logger.Error("cannot replicate a partition; retrying",
-			"partition", p.replica.String(), "leader", f.key.leader, "err", err)
-		out.Failed = true
-	}
-	f.noteUnflushed(a.Key, p.replica)
-	f.core.Done(f.nowMs(), out)
 }

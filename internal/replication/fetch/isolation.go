@@ -21,7 +21,7 @@ func (f *Fetchers) Isolate(dirs []uuid.UUID) {
 		return
 	}
 	f.isolated = dirs
-	writing := map[*fetcher]*partition.Replica{}
+	writing := map[*fetcher][]*partition.Replica{}
 	for _, x := range f.listLocked() {
 		if !slices.Contains(dirs, x.key.dir) {
 			writing[x] = f.retireLocked(x)
@@ -29,8 +29,8 @@ func (f *Fetchers) Isolate(dirs []uuid.UUID) {
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(f.following), image.PartitionID.Compare) {
 		x := f.following[k]
-		r, retired := writing[x.fetcher]
-		if r == x.replica {
+		busy, retired := writing[x.fetcher]
+		if slices.Contains(busy, x.replica) {
 			x.setTargetLocked(nil) // its old fetcher hands it on when that write ends
 		} else if retired {
 			f.reassignLocked(k, x)
@@ -52,8 +52,8 @@ func (f *Fetchers) isolatedDirLocked(k image.PartitionID) uuid.UUID {
 	return uuid.Zero
 }
 
-// retireLocked ends a fetcher without waiting for it. It returns the replica that it is still writing to, or nil.
-func (f *Fetchers) retireLocked(x *fetcher) *partition.Replica {
+// retireLocked ends a fetcher without waiting for it. It returns the replicas that it is still writing to.
+func (f *Fetchers) retireLocked(x *fetcher) []*partition.Replica {
 	delete(f.set, x.key)
 	f.doubts.unwatch(x.key.leader, x.peer)
 	f.doubts.letExpire(x.key.leader)
@@ -63,7 +63,7 @@ func (f *Fetchers) retireLocked(x *fetcher) *partition.Replica {
 	if x.abandon != nil {
 		x.abandon(nil)
 	}
-	return x.writing
+	return slices.Clone(x.writing)
 }
 
 // write runs a step that may change a replica's log, unless the fetcher is retired. Every such step goes through here,
@@ -74,7 +74,7 @@ func (f *fetcher) write(r *partition.Replica, step func()) {
 		f.mu.Unlock()
 		return
 	}
-	f.writing = r
+	f.writing = append(f.writing, r)
 	f.mu.Unlock()
 
 	if delay := f.o.Delay; delay != nil {
@@ -83,7 +83,7 @@ func (f *fetcher) write(r *partition.Replica, step func()) {
 	step()
 
 	f.mu.Lock()
-	f.writing = nil
+	f.writing = slices.DeleteFunc(f.writing, func(other *partition.Replica) bool { return other == r })
 	f.mu.Unlock()
 	if f.retired.Load() {
 		f.all.moved(f, replicaKey(r))

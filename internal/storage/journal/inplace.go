@@ -51,7 +51,8 @@ func (c Claim) allowance() time.Duration {
 type inPlace struct {
 	mu       sync.Mutex
 	accounts [claimInCrowd + 1]account
-	last     Log // of the latest large tail
+	uncached account // see uncached.go
+	last     Log     // of the latest large tail
 }
 
 // account is the time that syncs in place have saved, or owe if it is negative.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"math"
 
+	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
 )
 
@@ -15,6 +16,10 @@ import (
 // When it fails the segment is as before: *OverflowError says that b needs a new segment, *UsageError and *CorruptError
 // that b is not what it should be; everything else comes from the disk. b is not kept.
 func (s *Segment) Append(b []byte, largestOffset int64) (pos int64, err error) {
+	return s.append(b, largestOffset, (*vfs.Written).Add)
+}
+
+func (s *Segment) append(b []byte, largestOffset int64, sum summer) (pos int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
@@ -45,7 +50,7 @@ func (s *Segment) Append(b []byte, largestOffset int64) (pos int64, err error) {
 		}
 		s.mu.torn = false
 	}
-	if err := s.log.writeAt(b, pos, false); err != nil {
+	if err := s.log.writeSummed(b, pos, false, sum); err != nil {
 		// Part of b may be in the file. A reader never looks there; the next append or start cuts it off if this fails.
 		s.mu.torn = s.log.cut(pos) != nil
 		return 0, err

@@ -222,8 +222,12 @@ func (h *handle) rename(suffix string, optional bool) error {
 	return nil
 }
 
-// writeAt writes to the file and marks it dirty. The number of bytes is only for the error's sake.
+// writeAt writes to the file and marks it dirty.
 func (h *handle) writeAt(p []byte, off int64, create bool) error {
+	return h.writeSummed(p, off, create, (*vfs.Written).Add)
+}
+
+func (h *handle) writeSummed(p []byte, off int64, create bool, sum summer) error {
 	f, err := h.acquire(create)
 	if err != nil {
 		return err
@@ -234,7 +238,7 @@ func (h *handle) writeAt(p []byte, off int64, create bool) error {
 		return err
 	}
 	if h.role == logFile || h.role == txnIndexFile { // lookups notice damage in the other indexes, which are rebuilt
-		h.writes.add(f, p, off)
+		h.writes.add(f, p, off, sum)
 	}
 	return nil
 }

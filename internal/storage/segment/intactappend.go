@@ -34,13 +34,31 @@ func (s *Segment) AppendVerified(b []byte, largestOffset int64, c clock.Clock) e
 		k = &intact{busyUntilMs: math.MaxInt64}
 		s.intact.Store(k)
 	}
-	pos, err := s.Append(b, largestOffset)
+	pos, err := s.append(b, largestOffset, sumVerified)
 	if err != nil || len(b) == 0 {
 		s.forgetIntact()
 		return err
 	}
 	k.endAppend(f.File(), b, pos, c)
 	return nil
+}
+
+// AppendUncached is AppendVerified for batches that nobody is about to read. They bypass the page cache where the file
+// system allows that. So a read has to verify them, because it gets them from the disk.
+func (s *Segment) AppendUncached(b []byte, largestOffset int64, c clock.Clock) error {
+	f, err := s.log.acquire(false)
+	if err != nil {
+		return err
+	}
+	defer f.Release()
+	isUncached := f.File().AdviseUncached(true)
+	if !isUncached {
+		return s.AppendVerified(b, largestOffset, c)
+	}
+	defer f.File().AdviseUncached(false)
+	defer s.forgetIntact() // the write changes the stamp
+	_, err = s.append(b, largestOffset, sumVerified)
+	return err
 }
 
 // beginAppend reports whether k still holds for a file of some size. The write will hide two things: it replaces the

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
 )
 
 // writes lets a file be closed while it has unsynced writes. If it was, its next sync first reads them back, because
@@ -20,7 +21,28 @@ type pendingWrites struct {
 	through *vfs.Shared
 }
 
-func (w *writes) add(f *vfs.Shared, p []byte, off int64) {
+// summer adds a write to the checksums.
+type summer func(w *vfs.Written, p []byte, off int64)
+
+// minReusedCRC is the length from which it is faster to take a batch's own CRC than to compute it again.
+const minReusedCRC = 4 << 10
+
+// sumVerified is the summer for whole batches whose CRCs are right.
+func sumVerified(w *vfs.Written, p []byte, off int64) {
+	for len(p) > 0 {
+		e, rest, _ := batch.NextEntry(p) // the append has walked the same bytes
+		b, isBatch := e.Batch()
+		if isBatch && e.Len() >= minReusedCRC {
+			w.Add(p[:batch.UncheckedLen], off)
+			w.AddSummed(b.CRC(), off+batch.UncheckedLen, int64(e.Len()-batch.UncheckedLen))
+		} else {
+			w.Add(p[:e.Len()], off)
+		}
+		p, off = rest, off+int64(e.Len())
+	}
+}
+
+func (w *writes) add(f *vfs.Shared, p []byte, off int64, sum summer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.pending == nil {
@@ -29,7 +51,7 @@ func (w *writes) add(f *vfs.Shared, p []byte, off int64) {
 	if w.pending.through != f {
 		w.pending.through = nil
 	}
-	w.pending.Add(p, off)
+	sum(&w.pending.Written, p, off)
 }
 
 // forget is for a repair, which changes what was written.

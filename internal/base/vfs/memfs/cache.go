@@ -25,6 +25,9 @@ func (h *file) Cached(off, n int64) bool {
 // AdviseSequential implements vfs.File. There is no disk to read ahead from.
 func (h *file) AdviseSequential() {}
 
+// AdviseUncached implements vfs.File. It changes nothing, because Crash may keep any unsynced bytes anyway.
+func (h *file) AdviseUncached(isWanted bool) bool { return isWanted }
+
 // StartWriteback implements vfs.File. Crash may keep any unsynced bytes, with or without it.
 func (h *file) StartWriteback(int64) error { return h.check("writeback", true) }
 
