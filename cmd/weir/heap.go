@@ -70,8 +70,8 @@ type heapSample struct {
 	live       float64 // bytes after the last collection, without the spare heap
 	allocated  float64 // bytes since the start
 	cycles     float64
-	cpuSeconds float64       // of the collector
-	used       time.Duration // the processor time of the process
+	cpuSeconds float64 // of the collector
+	processCPU time.Duration
 }
 
 func readHeap() heapSample {
@@ -82,11 +82,11 @@ func readHeap() heapSample {
 	metrics.Read(s)
 	return heapSample{
 		at: time.Now(), live: max(float64(s[0].Value.Uint64())-spareHeap, 0), allocated: float64(s[1].Value.Uint64()),
-		cycles: float64(s[2].Value.Uint64()), cpuSeconds: s[3].Value.Float64(), used: readProcessorTime(),
+		cycles: float64(s[2].Value.Uint64()), cpuSeconds: s[3].Value.Float64(), processCPU: readProcessCPU(),
 	}
 }
 
-func readProcessorTime() time.Duration {
+func readProcessCPU() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for wrong arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
@@ -104,7 +104,7 @@ type heapPacer struct {
 // step returns the value for GOGC, and whether a burst of work has ended and its memory should return to the system.
 func (p *heapPacer) step(now heapSample) (percent int, release bool) {
 	allocated := now.allocated - p.last.allocated
-	isBusy := (now.used - p.last.used).Seconds() > busyShare*now.at.Sub(p.last.at).Seconds()
+	isBusy := (now.processCPU - p.last.processCPU).Seconds() > busyShare*now.at.Sub(p.last.at).Seconds()
 	if cycles := now.cycles - p.last.cycles; cycles > 0 {
 		p.cycleCost = (now.cpuSeconds - p.last.cpuSeconds) / cycles
 	}

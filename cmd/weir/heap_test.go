@@ -91,7 +91,7 @@ func TestBusyNodeKeepsItsPooledBuffers(t *testing.T) {
 	h.allocate(100 << 20)
 	for range 10 {
 		s := h.last
-		s.at, s.used = s.at.Add(paceInterval), s.used+paceInterval/10
+		s.at, s.processCPU = s.at.Add(paceInterval), s.processCPU+paceInterval/10
 		if _, release := h.step(s); release {
 			t.Fatal("memory is released under a load that allocates nothing")
 		}

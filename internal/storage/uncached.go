@@ -27,8 +27,8 @@ func (r *readers) note() {
 	}
 }
 
-// checkRecent reports whether a read may have come within readersLinger.
-func (r *readers) checkRecent(now time.Time) bool {
+// poll takes the flag, and reports whether a read may have come within readersLinger.
+func (r *readers) poll(now time.Time) bool {
 	hasRead := r.hasRead.Swap(false)
 	if hasRead {
 		r.seenAt = now
@@ -47,19 +47,19 @@ func (l *Log) appendToSegmentLocked(seg *segment.Segment, in *incoming, a Append
 	return err
 }
 
-// IsLargeAppend reports whether a follower's append of so many bytes may bypass the cache, and so wait for the disk.
+// MayBypassCache reports whether a follower's append of so many bytes may bypass the cache, and so wait for the disk.
 // That never holds in a log without syncs, whose writers have chosen not to wait for it.
-func (l *Log) IsLargeAppend(size int) bool {
+func (l *Log) MayBypassCache(size int) bool {
 	j := l.journal.Journal
-	return j != nil && j.IsWorthUncached(int64(size)) && l.FlushesEveryRecord()
+	return j != nil && j.IsLargeWrite(int64(size)) && l.FlushesEveryRecord()
 }
 
 func (l *Log) claimUncachedLocked(size int, a Append) bool {
 	isFollower := !a.Assign && a.Origin == producer.OriginReplication
-	if !isFollower || !l.IsLargeAppend(size) || l.cfg.Load().CleanupCompact {
+	if !isFollower || !l.MayBypassCache(size) || l.cfg.Load().CleanupCompact {
 		return false
 	}
-	hasReaders := l.local.readers.checkRecent(l.clock.Now())
+	hasReaders := l.local.readers.poll(l.clock.Now())
 	if hasReaders {
 		return false
 	}

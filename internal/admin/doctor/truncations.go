@@ -95,7 +95,7 @@ func lostRecords(c *Cluster) []Finding {
 			Severity: Advice,
 			Title:    fmt.Sprintf("broker %d truncated records that the new leader did not have", b.ID),
 			Why: "after an ordinary failover none of them was acknowledged; " +
-				"after an unclean election some may have been",
+				"after an unclean election or a restore of a broker some may have been",
 		}
 		if copies[0].Committed > 0 {
 			f.Severity, f.Title = Risk, fmt.Sprintf("committed records were lost: broker %d had to truncate them", b.ID)

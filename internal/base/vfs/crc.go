@@ -2,9 +2,9 @@ package vfs
 
 import "hash/crc32"
 
-// A CRC is the remainder of a polynomial, so the CRC of two joined texts follows from theirs: multiply the first by x
-// once for each bit of the second text, and add the second. In these polynomials, the highest bit stands for 1, the
-// next for x, and so on.
+// A CRC is the remainder of a polynomial, so the CRC of two joined byte strings follows from theirs: multiply the
+// first CRC by x once for each bit of the second string, and add the second CRC. In these polynomials, the highest bit
+// stands for 1, the next for x, and so on.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -20,7 +20,7 @@ func computeByteShifts() (shifts [63]uint32) {
 	return shifts
 }
 
-// joinCRCs returns the CRC-32C of two texts in a row, without reading them.
+// joinCRCs returns the CRC-32C of two byte strings in a row, without reading them.
 func joinCRCs(first, second uint32, secondLen int64) uint32 {
 	for i := 0; secondLen>>i != 0; i++ {
 		if secondLen>>i&1 == 1 {

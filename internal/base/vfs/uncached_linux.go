@@ -57,6 +57,11 @@ func (o OSFile) writeUncached(p []byte, off int64) (int, error) {
 	if err != nil {
 		return n, err
 	}
+	// The direct write stores the file's new size. If the cached bytes before it came later, a power cut would leave a
+	// hole before intact data, which looks like damage.
+	if err := o.StartWriteback(off + int64(head)); err != nil {
+		return n, err
+	}
 	direct, err := o.writeDirect(p[head:head+whole], off+int64(head))
 	n += direct
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 //   - The most complete eligible log wins.
 //   - A log from outside wins only if it continues that log, and so cannot replace any of its records. If it ends in
 //     a later leader epoch, its broker is asked whether it does.
-//   - Other replicas are awaited for a session timeout at most. Those that are down are not awaited if at least
-//     two have reported, and all of those end in the same leader epoch.
+//   - Other replicas are awaited for a session timeout at most. Those that are down are not awaited if none of
+//     them is eligible, and at least two have reported.
 //
 // The highest leader epoch alone would be the wrong measure. Suppose that broker 1 stores x in epoch 1, which broker 3
 // copies. Broker 2 stores y at that offset in epoch 2, and fails. Broker 3 leads in epoch 3, commits x, and appends
@@ -59,11 +59,11 @@ func (c *Core) chooseCrashed(
 	}
 	best := r.findBest(reported)
 	base := *r.replicas[best[0]].end
-	longer, isKnown := r.listContinuing(t.reported, base)
-	if !isKnown && !isOverdue {
+	isPending := r.requestComparisons(t.reported, base)
+	if isPending && !isOverdue {
 		return nobody
 	}
-	if len(longer) > 0 {
+	if longer := r.listContinuing(t.reported, base); len(longer) > 0 {
 		best = r.findBest(longer)
 	}
 	// Brokers that are down have had their time once a session has passed since one of these has registered. A new
@@ -72,35 +72,34 @@ func (c *Core) chooseCrashed(
 		_, justRegistered := c.soft.registeredMs[b]
 		return !justRegistered
 	})
-	if len(t.absent) > 0 && !hasWaited && !r.agree(t.reported) && !hurry {
+	p := img.Partition(id)
+	isMissed := func(b int32) bool { return len(t.reported) < 2 || standing.IsEligible(p.ISR, p.ELR, b) }
+	if slices.ContainsFunc(t.absent, isMissed) && !hasWaited && !hurry {
 		return nobody
 	}
 	return standing.ChooseLeader(img, c.getStance, best)
 }
 
-// listContinuing returns the replicas whose logs hold all of base, and more. Where the two ends cannot show that, it
-// has the next probe ask, and isKnown is false until the broker has reported.
-func (r *recovery) listContinuing(reported []int32, base logend.End) (longer []int32, isKnown bool) {
-	isKnown = true
-	for _, id := range reported {
+// listContinuing returns the replicas whose logs are known to hold all of base, and more.
+func (r *recovery) listContinuing(reported []int32, base logend.End) []int32 {
+	return slices.DeleteFunc(slices.Clone(reported), func(id int32) bool {
 		x := r.replicas[id]
-		switch {
-		case x.lacksPrefix || x.end.Offset <= base.Offset:
-		case x.end.Continues(base) || x.comparedWith == base && x.holdsBase:
-			longer = append(longer, id)
-		case x.end.Epoch > base.Epoch && x.comparedWith != base:
-			x.base, isKnown = base, false
-		}
-	}
-	return longer, isKnown
+		continues := x.end.Continues(base) || x.comparedWith == base && x.holdsBase
+		return x.lacksPrefix || !continues
+	})
 }
 
-// agree reports whether at least two replicas have reported, and all end in the same leader epoch. A restored snapshot
-// among them would then be continued by another log.
-func (r *recovery) agree(reported []int32) bool {
-	first := r.replicas[reported[0]].end.Epoch
-	differs := func(id int32) bool { return r.replicas[id].end.Epoch != first }
-	return len(reported) >= 2 && !slices.ContainsFunc(reported, differs)
+// requestComparisons makes the next probes ask each longer log of a later leader epoch whether it holds base. It
+// reports whether any of them has not responded to that yet.
+func (r *recovery) requestComparisons(reported []int32, base logend.End) (isPending bool) {
+	for _, id := range reported {
+		x := r.replicas[id]
+		mayContinue := base.Offset > 0 && x.end.Offset > base.Offset && x.end.Epoch > base.Epoch && !x.lacksPrefix
+		if mayContinue && x.comparedWith != base {
+			x.base, isPending = base, true
+		}
+	}
+	return isPending
 }
 
 // findBest returns those of some replicas that have reported the most complete log. It leaves out the ones that lack

@@ -39,7 +39,7 @@ func (e *recoveryEnv) expectClean(ms int64, leader int32) {
 	}
 }
 
-func TestAnyTwoOfThreeRecoverAtOnce(t *testing.T) {
+func TestAnyTwoOfThreeRecoverWithinASession(t *testing.T) {
 	for _, order := range [][]int32{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
 		for _, returnAtOnce := range []bool{false, true} {
 			for best := int32(1); best <= 2; best++ {
@@ -56,7 +56,11 @@ func TestAnyTwoOfThreeRecoverAtOnce(t *testing.T) {
 					if !returnAtOnce {
 						e.startFlushed(1, 2)
 					}
-					e.expectClean(recoveryCheckMs, best)
+					waitMs := int64(recoveryCheckMs)
+					if order[0] != 3 { // the missing broker is eligible
+						waitMs += e.o.SessionTimeoutMs
+					}
+					e.expectClean(waitMs, best)
 				})
 			}
 		}
@@ -77,7 +81,7 @@ func TestCrashedReplicaKeepsItsPlace(t *testing.T) {
 			e.startFlushed(2)
 			meanwhile(e)
 			e.startFlushed(1)
-			e.expectClean(recoveryCheckMs, 2)
+			e.expectClean(e.o.SessionTimeoutMs+recoveryCheckMs, 2)
 		})
 	}
 }
@@ -125,6 +129,18 @@ func TestLateEligibleReplicaIsAwaitedForASession(t *testing.T) {
 			e.expectClean(2*recoveryCheckMs, want)
 		}
 	}
+}
+
+// Broker 2 was restored from a snapshot. Broker 1 shows that it may be, but lacks the newest records too.
+func TestLongerLogFromOutsideDoesNotEndTheWait(t *testing.T) {
+	e := newBlackout(t, 1, 2, 3)
+	e.holds(1, 1, 100)
+	e.holds(2, 1, 50)
+	e.holds(3, 1, 150)
+	e.startFlushed(1, 2)
+	e.expect(e.o.SessionTimeoutMs-recoveryCheckMs, -1)
+	e.startFlushed(3)
+	e.expectClean(recoveryCheckMs, 3)
 }
 
 func TestNewControllerAlsoAwaitsTheLateReplica(t *testing.T) {
@@ -221,7 +237,7 @@ func TestNobodyStaysEligibleBesideALeaderThatCommitsAlone(t *testing.T) {
 		e.holds(2, 0, 11)
 		e.holds(3, 0, 10)
 		e.startFlushed(2, 3)
-		e.expectClean(recoveryCheckMs, 2)
+		e.expectClean(e.o.SessionTimeoutMs+recoveryCheckMs, 2)
 		e.do("dead brokers=2")
 		e.expect(longMs, want)
 	}

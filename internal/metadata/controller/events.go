@@ -82,7 +82,7 @@ type uncleanElection struct {
 
 // The ISR has no leader to offer, so it does not justify deleting the replicas that the election chooses from.
 func (e uncleanElection) propose(t *transition) {
-	t.winner, t.winnerIsClean, t.holdMove = e.winner, e.isComplete, true
+	t.winner, t.winnerIsComplete, t.holdMove = e.winner, e.isComplete, true
 	if e.requested {
 		t.unclean = allowed
 	}

@@ -25,7 +25,7 @@ type transition struct {
 	unclean                permission
 	preferFirst, onlyFirst bool
 	holdMove, untrusted    bool
-	winnerIsClean          bool
+	winnerIsComplete       bool
 	reviewsLeader          bool // a leader that gives way is replaced
 }
 
@@ -159,7 +159,7 @@ func (t *transition) elect() (leader int32, clean bool) {
 	case first != image.NoLeader:
 		return first, true
 	case t.winner != nobody:
-		return t.winner, t.winnerIsClean
+		return t.winner, t.winnerIsComplete
 	case len(replicas) == 1 && t.available(replicas[0]):
 		return replicas[0], false
 	case t.unclean == allowed || t.unclean == ifConfigured && t.core.uncleanEnabled(t.img, t.topic.Name):

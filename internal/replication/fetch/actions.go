@@ -12,11 +12,11 @@ import (
 // maxParallelAppends is how many large appends of one response run at a time. Each takes a buffer of 1 MiB.
 const maxParallelAppends = 4
 
-// appended is the outcome of an append, of which the core does not know yet.
-type appended struct {
-	at  partition.Place
-	end int64 // the log's before
-	err error
+// appendResult is the outcome of an append, of which the core does not know yet.
+type appendResult struct {
+	at     partition.Place
+	oldEnd int64
+	err    error
 }
 
 // doAll carries out the actions of a response. Large appends may wait for the disk, so they run side by side.
@@ -32,12 +32,12 @@ func (f *fetcher) doAll(actions []follower.Action) {
 	if len(large) == 0 {
 		return
 	}
-	outcomes := make([]appended, len(large))
+	outcomes := make([]appendResult, len(large))
 	clock.All(f.o.Clock, len(large), maxParallelAppends, func(i int) {
 		r := f.parts[large[i].Key].replica
-		f.write(r, func() { outcomes[i] = f.append(large[i], r) })
+		f.write(r, func() { outcomes[i] = f.appendRecords(large[i], r) })
 	})
-	for i, a := range large { // a retired fetcher, which may have left out appends, does none of this
+	for i, a := range large { // write skips this too if the fetcher was retired
 		p := f.parts[a.Key]
 		f.write(p.replica, func() { f.finishAppend(a, p, outcomes[i]) })
 	}
@@ -46,7 +46,7 @@ func (f *fetcher) doAll(actions []follower.Action) {
 // isLargeAppend leaves out a partition that may start from remote storage instead.
 func (f *fetcher) isLargeAppend(a follower.Action) bool {
 	p := f.parts[a.Key]
-	if p == nil || a.Kind != follower.Append || !p.replica.Log().IsLargeAppend(len(a.Records)) {
+	if p == nil || a.Kind != follower.Append || !p.replica.Log().MayBypassCache(len(a.Records)) {
 		return false
 	}
 	return p.loading == nil && !f.skipsUploaded(p)
@@ -69,7 +69,7 @@ func (f *fetcher) changeLog(a follower.Action, p *copied) {
 	}
 	switch a.Kind {
 	case follower.Append:
-		f.finishAppend(a, p, f.append(a, p.replica))
+		f.finishAppend(a, p, f.appendRecords(a, p.replica))
 	case follower.Truncate:
 		f.truncate(a, p)
 	case follower.Relocate:
@@ -77,23 +77,23 @@ func (f *fetcher) changeLog(a follower.Action, p *copied) {
 	}
 }
 
-// append uses none of the state that belongs to the fetcher's goroutine.
-func (f *fetcher) append(a follower.Action, r *partition.Replica) appended {
+// appendRecords uses none of the state that belongs to the fetcher's goroutine.
+func (f *fetcher) appendRecords(a follower.Action, r *partition.Replica) appendResult {
 	end := r.Log().LogEnd()
 	at, err := f.host.Append(r, partition.FollowerAppend{
 		Records: a.Records, LeaderEpoch: a.LeaderEpoch, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
 		Arrival: storage.Arrival(a.Arrival),
 	})
-	return appended{at, end, err}
+	return appendResult{at, end, err}
 }
 
-func (f *fetcher) finishAppend(a follower.Action, p *copied, out appended) {
-	if out.err == nil && out.at.Offset < out.end {
+func (f *fetcher) finishAppend(a follower.Action, p *copied, out appendResult) {
+	if out.err == nil && out.at.Offset < out.oldEnd {
 		f.o.Logger.Warn("fetching the whole log again: "+
 			"compaction on the leader may have removed deletions that this replica lacks",
-			"partition", p.replica.String(), "leader", f.key.leader, "log_end", out.end, "from", out.at.Offset)
+			"partition", p.replica.String(), "leader", f.key.leader, "log_end", out.oldEnd, "from", out.at.Offset)
 	}
-	inSync := out.err == nil && out.at.Offset >= max(a.HighWatermark, out.end) // not if it has just been emptied
+	inSync := out.err == nil && out.at.Offset >= max(a.HighWatermark, out.oldEnd) // not if it has just been emptied
 	if inSync && !p.inSync {
 		f.host.CaughtUp(p.replica)
 	}
@@ -106,7 +106,7 @@ func (f *fetcher) finishAppend(a follower.Action, p *copied, out appended) {
 		f.adopting = append(f.adopting, adoption{a, out.err})
 		return
 	}
-	f.done(a, p, out.at, out.err, cut{end: out.end})
+	f.done(a, p, out.at, out.err, cut{end: out.oldEnd})
 }
 
 func (f *fetcher) truncate(a follower.Action, p *copied) {

@@ -33,6 +33,7 @@ const maxMarkedStarts = 32
 //   - It counts only if it names the broker's last registration. So it says nothing after a run of another program,
 //     or in a copy of the directory from an earlier run.
 //   - A copy of the files may be a backup from any moment of the same run, so the start removes the mark from it.
+//     That works only if meta.properties is a new file. The election has further defences.
 //
 // For example, a broker joins in epoch 7, and loses power. Its next process adds its incarnation to starts, registers
 // in epoch 9, and loses power again before it has stored that epoch. The third process finds the incarnation of
@@ -262,7 +263,8 @@ func (l *loading) removeCopiedFlushMark() error {
 		return err
 	}
 	if !l.hadMarker {
-		d.log.Warn("the log directory is a copy of a running node's, so it may lack acknowledged records", "dir", d.Path)
+		d.log.Warn("the log directory was copied without a clean stop, and an old copy lacks acknowledged records; "+
+			"its replicas give way to the others, so start all brokers", "dir", d.Path)
 	}
 	return d.removeFlushMark()
 }

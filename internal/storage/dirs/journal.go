@@ -17,14 +17,14 @@ import (
 // checkJournals stops the start before it has changed anything, if a journal may be outdated. Find meets any other
 // error again, and takes only that directory offline.
 func (s *Set) checkJournals() error {
-	var doubts []error
+	var refusals []error
 	for _, d := range s.Dirs() {
 		err := journal.CheckCurrent(journal.Options{FS: s.o.FS, Dir: d.Path, MetadataLog: s.locateMetadataLog()})
 		if errors.As(err, new(*journal.MissingTokenError)) {
-			doubts = append(doubts, err)
+			refusals = append(refusals, err)
 		}
 	}
-	return errors.Join(doubts...)
+	return errors.Join(refusals...)
 }
 
 func (s *Set) locateMetadataLog() string { return filepath.Join(s.metadata.Path, metadataLogDir) }

@@ -10,16 +10,16 @@ import (
 // inplace.go decides that.
 
 const (
-	// allowanceUncached is what a write waits behind a dozen others of 1 MiB on a disk that takes 120 MB/s. It also covers
+	// uncachedAllowance is what a write waits behind a dozen others of 1 MiB on a disk that takes 120 MB/s. It also covers
 	// the pause of a container that has used up its processor time, and so needs the saving most.
-	allowanceUncached = 100 * time.Millisecond
+	uncachedAllowance = 100 * time.Millisecond
 	// uncachedFactor puts the smallest uncached write at 256 KiB. The journal takes no larger tail, so it never has to
 	// read one back from the disk.
 	uncachedFactor = 4
 )
 
-// IsWorthUncached reports whether a write of so many bytes saves enough by bypassing the page cache.
-func (j *Journal) IsWorthUncached(bytes int64) bool {
+// IsLargeWrite reports whether a write of so many bytes saves enough by bypassing the page cache.
+func (j *Journal) IsLargeWrite(bytes int64) bool {
 	return bytes > uncachedFactor*cmp.Or(j.o.Pace.LargeTail, defaultLargeTail)
 }
 
@@ -27,12 +27,12 @@ func (j *Journal) IsWorthUncached(bytes int64) bool {
 func (j *Journal) ClaimUncached() bool {
 	j.inPlace.mu.Lock()
 	defer j.inPlace.mu.Unlock()
-	return j.inPlace.uncached.claim(j.o.Clock.Now(), allowanceUncached)
+	return j.inPlace.uncached.claim(j.o.Clock.Now(), uncachedAllowance)
 }
 
 // SettleUncached reports how long an uncached write has taken.
 func (j *Journal) SettleUncached(took time.Duration) {
 	j.inPlace.mu.Lock()
 	defer j.inPlace.mu.Unlock()
-	j.inPlace.uncached.settle(took, allowanceUncached)
+	j.inPlace.uncached.settle(took, uncachedAllowance)
 }

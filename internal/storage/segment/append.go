@@ -19,7 +19,7 @@ func (s *Segment) Append(b []byte, largestOffset int64) (pos int64, err error) {
 	return s.append(b, largestOffset, (*vfs.Written).Add)
 }
 
-func (s *Segment) append(b []byte, largestOffset int64, sum summer) (pos int64, err error) {
+func (s *Segment) append(b []byte, largestOffset int64, sum checksumFunc) (pos int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
@@ -50,7 +50,7 @@ func (s *Segment) append(b []byte, largestOffset int64, sum summer) (pos int64, 
 		}
 		s.mu.torn = false
 	}
-	if err := s.log.writeSummed(b, pos, false, sum); err != nil {
+	if err := s.log.writeWithChecksum(b, pos, false, sum); err != nil {
 		// Part of b may be in the file. A reader never looks there; the next append or start cuts it off if this fails.
 		s.mu.torn = s.log.cut(pos) != nil
 		return 0, err

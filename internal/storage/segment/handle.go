@@ -224,10 +224,10 @@ func (h *handle) rename(suffix string, optional bool) error {
 
 // writeAt writes to the file and marks it dirty.
 func (h *handle) writeAt(p []byte, off int64, create bool) error {
-	return h.writeSummed(p, off, create, (*vfs.Written).Add)
+	return h.writeWithChecksum(p, off, create, (*vfs.Written).Add)
 }
 
-func (h *handle) writeSummed(p []byte, off int64, create bool, sum summer) error {
+func (h *handle) writeWithChecksum(p []byte, off int64, create bool, sum checksumFunc) error {
 	f, err := h.acquire(create)
 	if err != nil {
 		return err

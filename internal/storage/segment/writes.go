@@ -21,13 +21,13 @@ type pendingWrites struct {
 	through *vfs.Shared
 }
 
-// summer adds a write to the checksums.
-type summer func(w *vfs.Written, p []byte, off int64)
+// checksumFunc adds a write to the checksums.
+type checksumFunc func(w *vfs.Written, p []byte, off int64)
 
 // minReusedCRC is the length from which it is faster to take a batch's own CRC than to compute it again.
 const minReusedCRC = 4 << 10
 
-// sumVerified is the summer for whole batches whose CRCs are right.
+// sumVerified is the checksumFunc for whole batches whose CRCs are right.
 func sumVerified(w *vfs.Written, p []byte, off int64) {
 	for len(p) > 0 {
 		e, rest, _ := batch.NextEntry(p) // the append has walked the same bytes
@@ -42,7 +42,7 @@ func sumVerified(w *vfs.Written, p []byte, off int64) {
 	}
 }
 
-func (w *writes) add(f *vfs.Shared, p []byte, off int64, sum summer) {
+func (w *writes) add(f *vfs.Shared, p []byte, off int64, sum checksumFunc) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.pending == nil {
