@@ -310,8 +310,8 @@ func (l *loading) restorePoints() error {
 // enter puts a loaded log into the registry. A topic's partition may be found in two directories when the node died
 // between the two renames of Promote: both hold the same then, or after a power cut the log that was moved away lacks a
 // tail. The one that holds more is taken, and the other one is kept as stray, so that later starts do not take that one.
-// Between logs of two topics of the same name the image decides, see Settle; without topic ids, from before 2.8, the
-// operator does, as in Kafka.
+// Between logs of two topics of the same name the image decides, see Settle. That includes a log without a topic id,
+// which a new log leaves if its disk fails. If neither has one, as before Kafka 2.8, the operator decides.
 func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 	s.mu.Lock()
 	at := slot{f.p, f.kind == storage.Future}
@@ -329,10 +329,10 @@ func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 		}
 		s.mu.Unlock()
 		return nil
-	case other.log.TopicID() != log.TopicID() && log.TopicID() != uuid.Zero && other.log.TopicID() != uuid.Zero && f.kind == storage.Current:
+	case other.log.TopicID() != log.TopicID() && f.kind == storage.Current:
 		s.mu.Unlock()
 		return &rivalError{log.TopicID(), other.log.Dir()}
-	case other.log.TopicID() != log.TopicID() || log.TopicID() == uuid.Zero || f.kind == storage.Future:
+	case log.TopicID() == uuid.Zero || f.kind == storage.Future:
 		s.mu.Unlock()
 		return fmt.Errorf("duplicate log for this partition in %s: remove one of the two directories by hand", other.log.Dir())
 	}

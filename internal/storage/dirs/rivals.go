@@ -22,6 +22,11 @@ func (e *rivalError) Error() string {
 	return fmt.Sprintf("a log of another topic of that name is in %s; this one is of topic %s", e.other, e.topicID)
 }
 
+// mayBeOf reports whether the rival can be the log of a topic. One without a topic id can be that of any.
+func (e *rivalError) mayBeOf(id uuid.UUID) bool {
+	return id != uuid.Zero && (e.topicID == id || e.topicID == uuid.Zero)
+}
+
 // Settle decides between logs of several topics that had one name, of which Load serves the first that it has found. The
 // one of the topic that the image holds is served from now on, and the others are kept as stray. id says which topic
 // of that name this node has a replica of, uuid.Zero when none. The error tells of those that could not be settled.
@@ -30,7 +35,7 @@ func (s *Set) Settle(p checkpoint.TopicPartition, id uuid.UUID) error {
 	for _, f := range s.takeRivals(p) {
 		var rival *rivalError
 		served, _ := s.Log(f.Partition)
-		if errors.As(f.Err, &rival) && rival.topicID == id && (served == nil || served.TopicID() != id) {
+		if errors.As(f.Err, &rival) && rival.mayBeOf(id) && (served == nil || served.TopicID() != id) {
 			errs = append(errs, s.serveRival(f))
 		} else {
 			_, err := f.Dir.renameFailed(f, storage.Stray)
