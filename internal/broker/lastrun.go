@@ -89,7 +89,7 @@ func (b *Broker) findFlushedTopics(img *image.Image) topicset.Set {
 	for id := range img.PartitionsOn(self) {
 		t, _ := img.TopicByID(id.Topic)
 		name := checkpoint.TopicPartition{Topic: t.Name, Partition: id.Partition}
-		if flushed.Has(t.Name) && b.dirs.FormerEnd(name) > 0 {
+		if flushed.Has(t.Name) && (b.dirs.FormerEnd(name) > 0 || b.dirs.IsMissing(name)) {
 			return topicset.Set{}
 		}
 		// The log of another topic is about to be set aside, which leaves this replica empty.

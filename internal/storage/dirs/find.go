@@ -38,9 +38,9 @@ type loading struct {
 	listings                map[string]storage.Listing
 	committed               map[string]committedEpochs
 	found                   []found
-	missing                 []checkpoint.TopicPartition // see keepMissing
-	queue                   []found                     // those that nobody opens yet; guarded by Set.mu
-	complete                bool                        // all are open, or failed by themselves; guarded by Set.mu
+	missing                 map[checkpoint.TopicPartition]bool // see keepMissing
+	queue                   []found                            // those that nobody opens yet; guarded by Set.mu
+	complete                bool                               // all are open, or failed by themselves; guarded by Set.mu
 	progress
 }
 

@@ -234,3 +234,21 @@ func TestFlushedTopicsAreThoseOfEveryDirectory(t *testing.T) {
 		}
 	}
 }
+
+// The checkpoints list a new log with the offset 0, also after it has taken its first records.
+func TestYoungLogWithoutAFolderIsMissing(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	gone, kept := tp("t", 0), tp("t", 1)
+	log, _ := n.create(gone, idOfA)
+	n.create(kept, idOfB)
+	noError(t, n.set.WriteRecoveryPoints())
+	n.die()
+	noError(t, n.disk.RemoveAll(log.Dir()), n.disk.SyncVolume("/a"))
+	for start := range byte(2) {
+		s := n.restart(uuid.UUID{start + 1})
+		if !s.IsMissing(gone) || s.IsMissing(kept) || s.IsMissing(tp("t", 2)) {
+			t.Errorf("start %d misses the wrong logs", start)
+		}
+	}
+}

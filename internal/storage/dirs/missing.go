@@ -24,15 +24,16 @@ func (l *loading) checkComplete(p checkpoint.TopicPartition, log *storage.Log) e
 // whether such a log was deleted or lost, so the evidence must last until the broker has registered, also through
 // further restarts.
 func (l *loading) keepMissing() {
+	l.missing = map[checkpoint.TopicPartition]bool{}
 	seen := map[checkpoint.TopicPartition]bool{}
 	for _, f := range l.found {
 		seen[f.p] = true
 	}
 	for _, offsets := range []checkpoint.Offsets{l.recovery, l.highs} {
-		for p, offset := range offsets {
-			if offset > 0 && !seen[p] {
+		for p := range offsets {
+			if !seen[p] {
 				seen[p] = true
-				l.missing = append(l.missing, p)
+				l.missing[p] = true
 				l.keepEntries(p)
 			}
 		}
@@ -45,10 +46,20 @@ func (s *Set) ForgetMissing() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.loads {
-		for _, p := range l.missing {
+		for p := range l.missing {
 			l.dir.forgetKept(p)
 		}
 	}
+}
+
+// IsMissing reports whether a checkpoint lists a partition of which no directory has a folder. Even an entry of 0
+// counts, because the log may have taken records since.
+func (s *Set) IsMissing(p checkpoint.TopicPartition) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	lists := func(l *loading) bool { return l.missing[p] }
+	holds := func(l *loading) bool { return slices.ContainsFunc(l.found, func(f found) bool { return f.p == p }) }
+	return slices.ContainsFunc(s.loads, lists) && !slices.ContainsFunc(s.loads, holds)
 }
 
 // FormerEnd returns the offset that a partition's log is known to have reached before this start, if the log is now
