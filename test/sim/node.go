@@ -295,7 +295,7 @@ func (n *node) die(err error) {
 		n.kill(false)
 		return
 	}
-	if w.set.Storage && (n.cut || n.hasDeadVolume() || n.fixRefusedStart(err)) {
+	if w.set.Storage && (n.cut || n.hasDeadVolume() || n.takesFlipForLostWrite(err) || n.fixRefusedStart(err)) {
 		n.halt(n.cut && n.dark, n.downtime())
 		return
 	}
