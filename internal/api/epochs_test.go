@@ -78,7 +78,8 @@ func TestReplicaWithoutALeaderTellsTheControllerWhereAnEpochEnds(t *testing.T) {
 		message := h.Handle(t.Context(), r.call(), request).(wire.Message)
 		got := message.Response.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]
 		err := kerr.ErrorForCode(got.ErrorCode)
-		if !errors.Is(err, c.want) || err == nil && (got.LeaderEpoch != old || got.EndOffset != replica.Log().LogEnd()) {
+		isRight := got.LeaderEpoch == old && got.EndOffset == replica.Log().LogEnd()
+		if !errors.Is(err, c.want) || err == nil && !isRight {
 			t.Errorf("%s: got %+v, want the error %v", name, got, c.want)
 		}
 	}

@@ -175,7 +175,7 @@ func listFields() Section {
 			{"0.5", "the earliest offset, likewise", "its start; only 0.5 sends it", "returns -1"},
 			{"0.6", fmt.Sprintf("%d as the timestamp or log start beside a log's end", MissingPrefix),
 				"the oldest segments are missing", "returns -1"},
-			{"0.10", "OffsetForLeaderEpoch for replica -2, without a leader", "compares logs for an election", "refuses it"},
+			{"0.10", "OffsetForLeaderEpoch for replica -2, without a leader", "compares two logs", "refuses it"},
 			{"0.3", fmt.Sprintf("previous epoch %d in a first registration", CompleteLogsEpoch),
 				"adopted or restored logs are complete", "accepts it"},
 			{"0.4", "`NOT_LEADER_OR_FOLLOWER` from the leader, or a leader hint on success", prompt, "sends neither"},

@@ -73,7 +73,7 @@ func (o OSFile) writeUncached(p []byte, off int64) (int, error) {
 
 // writeDirect writes whole pages. It returns early, without an error, if the rest has to go through the cache.
 func (o OSFile) writeDirect(p []byte, off int64) (n int, err error) {
-	// O_DIRECT applies to all users of a descriptor, so this write has its own. The name may no longer lead to the file.
+	// O_DIRECT applies to all users of a descriptor, so this write has its own. The file may have another name now.
 	fd, err := unix.Open("/proc/self/fd/"+strconv.Itoa(int(o.f.Fd())), unix.O_WRONLY|unix.O_DIRECT|unix.O_CLOEXEC, 0)
 	if err != nil {
 		if !OutOfDescriptors(err) {

@@ -73,11 +73,12 @@ func TestQueryTellsWhichLogsHoldTheirBase(t *testing.T) {
 	listed := []kmsg.ListOffsetsResponseTopicPartition{{Partition: 9, Offset: 30, LeaderEpoch: 5}}
 	for _, r := range responses {
 		partitions = append(partitions, Partition{Topic: "t", ID: r.Partition, LeaderEpoch: 9, Base: End{3, 10}})
-		listed = append(listed, kmsg.ListOffsetsResponseTopicPartition{Partition: r.Partition, Offset: 30, LeaderEpoch: 5})
+		row := kmsg.ListOffsetsResponseTopicPartition{Partition: r.Partition, Offset: 30, LeaderEpoch: 5}
+		listed = append(listed, row)
 	}
 	q := NewQuery(partitions)
 	req, isComparison := q.Next().(*kmsg.OffsetForLeaderEpochRequest)
-	if !isComparison || len(req.Topics[0].Partitions) != len(responses) || req.Topics[0].Partitions[0].LeaderEpoch != 3 {
+	if !isComparison || len(req.Topics[0].Partitions) != 4 || req.Topics[0].Partitions[0].LeaderEpoch != 3 {
 		t.Fatalf("the first request is %+v", req)
 	}
 	compared := []kmsg.OffsetForLeaderEpochResponseTopic{{Topic: "t", Partitions: responses}}

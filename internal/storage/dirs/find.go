@@ -40,7 +40,7 @@ type loading struct {
 	found                   []found
 	missing                 map[checkpoint.TopicPartition]bool // see keepMissing
 	queue                   []found                            // those that nobody opens yet; guarded by Set.mu
-	complete                bool                               // all are open, or failed by themselves; guarded by Set.mu
+	complete                bool                               // each is open or has failed; guarded by Set.mu
 	progress
 }
 

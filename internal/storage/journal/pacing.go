@@ -93,7 +93,7 @@ func (w *writer) mustPostpone(log Log, turn Turn) bool {
 	return w.active.topicBytes[topic] >= w.share
 }
 
-// findShare divides the free space evenly among topics, where the larger ones get what the smaller ones leave. A topic is
+// findShare divides free space evenly among topics, where the larger ones get what the smaller ones leave. A topic is
 // heavy once it has used that share. So the light ones fit into that space together, however many they are.
 func findShare(topicBytes map[string]int64, free int64) int64 {
 	sizes := slices.Sorted(maps.Values(topicBytes))

@@ -10,8 +10,8 @@ import (
 // inplace.go decides that.
 
 const (
-	// uncachedAllowance is what a write waits behind a dozen others of 1 MiB on a disk that takes 120 MB/s. It also covers
-	// the pause of a container that has used up its processor time, and so needs the saving most.
+	// uncachedAllowance is what a write waits behind a dozen others of 1 MiB on a disk that takes 120 MB/s. It also
+	// covers the pause of a container that has used up its processor time, and so needs the saving most.
 	uncachedAllowance = 100 * time.Millisecond
 	// uncachedFactor puts the smallest uncached write at 256 KiB. The journal takes no larger tail, so it never has to
 	// read one back from the disk.
