@@ -56,6 +56,11 @@ func (w *World) loseMachine() {
 	absent.losePower()
 	for _, n := range survivors {
 		n.losePower()
+	}
+	if w.dice.IntN(4) == 0 {
+		w.stopWithoutQuorum(survivors)
+	}
+	for _, n := range survivors {
 		n.restartIn(n.downtime())
 	}
 	for range w.dice.IntN(4) {
@@ -81,6 +86,17 @@ func (n *node) losePower() {
 	}
 	w.check.notePowerCut(n)
 	n.mount(n.disk.Crash(w.random()))
+}
+
+// stopWithoutQuorum starts each of some nodes alone, where it cannot register, and stops it cleanly.
+func (w *World) stopWithoutQuorum(nodes []*node) {
+	for _, n := range nodes {
+		n.restartIn(0)
+		w.pass(w.between(50, 100))
+		n.shutDown()
+		w.pass(w.between(50, sessionMs))
+		n.losePower()
+	}
 }
 
 // interruptRecovery ends some of the nodes again, at any point between their start and their return to the ISR.
