@@ -1,11 +1,15 @@
 package sim
 
 import (
+	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"weir/internal/base/topicset"
+	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
 	"weir/internal/storage/checkpoint"
 )
@@ -54,13 +58,11 @@ func (w *World) loseMachine() {
 	absent := w.anyNode()
 	survivors := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == absent })
 	absent.losePower()
+	if w.dice.IntN(4) == 0 {
+		w.stopThenCrash(survivors)
+	}
 	for _, n := range survivors {
 		n.losePower()
-	}
-	if w.dice.IntN(4) == 0 {
-		w.stopWithoutQuorum(survivors)
-	}
-	for _, n := range survivors {
 		n.restartIn(n.downtime())
 	}
 	for range w.dice.IntN(4) {
@@ -88,13 +90,16 @@ func (n *node) losePower() {
 	n.mount(n.disk.Crash(w.random()))
 }
 
-// stopWithoutQuorum starts each of some nodes alone, where it cannot register, and stops it cleanly.
-func (w *World) stopWithoutQuorum(nodes []*node) {
+// stopThenCrash stops some nodes cleanly. Each then starts alone, and loses power before it can register.
+func (w *World) stopThenCrash(nodes []*node) {
+	for _, n := range nodes {
+		n.shutDown()
+		w.run(w.clock.Now().Add(4*sessionMs*time.Millisecond), func() bool { return !n.up })
+		n.losePower()
+	}
 	for _, n := range nodes {
 		n.restartIn(0)
-		w.pass(w.between(50, 100))
-		n.shutDown()
-		w.pass(w.between(50, sessionMs))
+		w.pass(w.between(20, 60))
 		n.losePower()
 	}
 }
@@ -172,6 +177,7 @@ func (w *World) restoreSnapshot(parts []*truth) {
 	}
 	restored.remove(isLost)
 	w.must(copyTree(restored.disk, restored.backup, logDir, isLost))
+	restored.unmarkWildTopic()
 	w.must(restored.disk.SyncVolume(logDir))
 	w.count.Events.add("snapshots restored with their flush mark")
 	late := oneOf(w.random(), others...)
@@ -185,6 +191,18 @@ func (w *World) restoreSnapshot(parts []*truth) {
 	}
 	late.restartIn(w.between(0, 15))
 	w.awaitFullISRs()
+}
+
+// unmarkWildTopic takes the topic with unclean elections out of the flush mark. Its elections wait for nobody, so no
+// comparison protects it from a snapshot.
+func (n *node) unmarkWildTopic() {
+	name := path.Join(logDir, ".weir-flushed")
+	text, err := vfs.ReadFile(n.disk, name)
+	n.w.must(vfs.IgnoreMissing(err))
+	if start, topics, found := strings.Cut(strings.TrimSpace(string(text)), " topics="); found {
+		kept := topicset.Parse(topics).Intersect(topicset.AllExcept(wildTopic))
+		n.w.must(vfs.WriteFileAtomic(n.disk, name, fmt.Appendf(nil, "%s topics=%s\n", start, kept)))
+	}
 }
 
 // awaitTwoInSync reports whether the partitions can commit again.
