@@ -13,10 +13,11 @@ import (
 )
 
 // OS is the machine's file system.
-func OS() FS { return osFS{volumes: new(sync.Map)} }
+func OS() FS { return osFS{volumes: new(sync.Map), buffers: new(sync.Pool)} }
 
 type osFS struct {
-	volumes *sync.Map // what SyncVolume needs, by the path of each locked directory
+	volumes *sync.Map  // what SyncVolume needs, by the path of each locked directory
+	buffers *sync.Pool // for uncached writes
 }
 
 // OSFile is what OS opens: an *os.File, with its descriptor for sendfile(2).
@@ -29,6 +30,7 @@ type OSFile struct {
 type directState struct {
 	isOn    atomic.Bool
 	support atomic.Int32
+	buffers *sync.Pool
 }
 
 const (
@@ -59,7 +61,7 @@ func (o OSFile) WriteAt(p []byte, off int64) (int, error) {
 // Fd is the descriptor; valid until Close.
 func (o OSFile) Fd() uintptr { return o.f.Fd() }
 
-func (osFS) Open(name string, flag int, perm os.FileMode) (File, error) {
+func (o osFS) Open(name string, flag int, perm os.FileMode) (File, error) {
 	if flag&os.O_APPEND != 0 {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}
 	}
@@ -67,7 +69,7 @@ func (osFS) Open(name string, flag int, perm os.FileMode) (File, error) {
 	for {
 		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, uint32(perm.Perm()))
 		if err == nil {
-			return OSFile{os.NewFile(uintptr(fd), name), new(directState)}, nil
+			return OSFile{os.NewFile(uintptr(fd), name), &directState{buffers: o.buffers}}, nil
 		}
 		if !errors.Is(err, unix.EINTR) {
 			return nil, &fs.PathError{Op: "open", Path: name, Err: err}

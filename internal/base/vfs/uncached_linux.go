@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
-	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -18,11 +17,9 @@ import (
 // For example, 10,000 bytes at position 1,000 become a cached write up to 4,096, a direct one up to 8,192, and a cached
 // one up to 11,000. Like any write, it is durable only after a Sync.
 
-// directChunk is what one direct write takes. A follower's fetch has about as much for each partition.
-const directChunk = 1 << 20
-
-// directBuffers are aligned as O_DIRECT requires, because Go begins each large allocation at a page.
-var directBuffers = sync.Pool{New: func() any { return new([directChunk]byte) }}
+// directBuffer is what one direct write takes. A follower's fetch has about as much for each partition. It is aligned
+// as O_DIRECT requires, because Go begins each large allocation at a page.
+type directBuffer [1 << 20]byte
 
 // AdviseUncached implements File for ext4 and XFS. Other file systems refuse O_DIRECT, only imitate it, or give up
 // their compression or checksums for it.
@@ -82,8 +79,11 @@ func (o OSFile) writeDirect(p []byte, off int64) (n int, err error) {
 		return 0, nil
 	}
 	defer unix.Close(fd) // it holds no data, and the next Sync covers the size
-	buffer := directBuffers.Get().(*[directChunk]byte)
-	defer directBuffers.Put(buffer)
+	buffer, isReused := o.direct.buffers.Get().(*directBuffer)
+	if !isReused {
+		buffer = new(directBuffer)
+	}
+	defer o.direct.buffers.Put(buffer)
 	for n < len(p) {
 		chunk := buffer[:copy(buffer[:], p[n:])]
 		written, err := unix.Pwrite(fd, chunk, off+int64(n))

@@ -4,18 +4,17 @@ package vfs_test
 
 import (
 	"bytes"
-	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 )
 
 // Whether the file system of the temporary folder takes the advice or not, the file must end up the same.
 func TestUncachedAppendsKeepContentAndSize(t *testing.T) {
-	page, random := os.Getpagesize(), rng.New(1)
+	page, random := os.Getpagesize(), rand.NewChaCha8([32]byte{})
 	name := filepath.Join(t.TempDir(), "a")
 	f, err := vfs.OS().Open(name, os.O_RDWR|os.O_CREATE, vfs.FileMode)
 	must(t, err)
@@ -24,7 +23,7 @@ func TestUncachedAppendsKeepContentAndSize(t *testing.T) {
 	var want []byte
 	for _, size := range []int{2 * page, 1, page - 1, page + 1, page, 3<<20 + 17, 2*page - 18, 300 << 10} {
 		data := make([]byte, size)
-		_, err := io.ReadFull(random, data)
+		_, err := random.Read(data)
 		must(t, err)
 		isUncached, at := f.AdviseUncached(true), int64(len(want))
 		n, err := f.WriteAt(data, at)

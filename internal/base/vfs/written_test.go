@@ -3,11 +3,10 @@ package vfs_test
 import (
 	"bytes"
 	"hash/crc32"
-	"io"
+	"math/rand/v2"
 	"os"
 	"testing"
 
-	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
 )
@@ -46,10 +45,11 @@ func TestWrittenTakesKnownChecksumsOfAnyLength(t *testing.T) {
 	f, err := memfs.New().Open("/a", os.O_RDWR|os.O_CREATE, vfs.FileMode)
 	must(t, err)
 	var w vfs.Written
-	random, off := rng.New(1), int64(0)
+	source, off := rand.NewChaCha8([32]byte{}), int64(0)
+	random := rand.New(source)
 	for range 100 {
 		data := make([]byte, random.IntN(1<<random.IntN(21)))
-		_, err = io.ReadFull(random, data)
+		_, err = source.Read(data)
 		must(t, err)
 		_, err = f.WriteAt(data, off)
 		must(t, err)

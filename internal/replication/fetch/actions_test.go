@@ -2,8 +2,6 @@ package fetch
 
 import (
 	"context"
-	"crypto/rand"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,7 +15,6 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 	"weir/internal/replication/partition/partitiontest"
-	"weir/internal/storage/journal"
 	"weir/internal/storage/storagetest"
 )
 
@@ -38,17 +35,7 @@ func (l wideLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, er
 // openSynced gives the env a replica that syncs every record.
 func (e *env) openSynced(p int32) *partition.Replica {
 	o := storagetest.Options("a", p)
-	if err := o.FS.MkdirAll("/data", 0o755); err != nil {
-		e.t.Fatal(err)
-	}
-	j, _, err := journal.Open(journal.Options{
-		FS: o.FS, Dir: "/data", MetadataLog: "/data/metadata", Clock: o.Clock, Rand: rand.Reader,
-		Logger: slog.New(slog.DiscardHandler), Incomplete: func() error { return nil },
-	})
-	if err != nil {
-		e.t.Fatal(err)
-	}
-	o.Journal, o.TopicID, o.Config.FlushMessages = j, t1, 1
+	o.Journal, o.TopicID, o.Config.FlushMessages = storagetest.OpenJournal(e.t, o), t1, 1
 	e.replicas[p] = partitiontest.New(e.t, storagetest.Open(e.t, o), partition.Options{TopicID: t1})
 	return e.replicas[p]
 }

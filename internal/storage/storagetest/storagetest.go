@@ -2,13 +2,18 @@
 package storagetest
 
 import (
+	"log/slog"
 	"math"
+	"path/filepath"
 	"testing"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
 	"weir/internal/storage"
+	"weir/internal/storage/journal"
 )
 
 // Config returns the configuration of a topic that keeps all records, accepts any timestamp, and neither rolls nor
@@ -55,4 +60,21 @@ func Open(t testing.TB, o storage.Options) *storage.Log {
 		t.Fatalf("opening the log in %s: %v", o.Dir, err)
 	}
 	return log
+}
+
+// OpenJournal opens a new journal in the log directory of a log, or ends the test.
+func OpenJournal(t testing.TB, o storage.Options) *journal.Journal {
+	t.Helper()
+	dir := filepath.Dir(o.Dir)
+	if err := o.FS.MkdirAll(dir, vfs.DirMode); err != nil {
+		t.Fatal(err)
+	}
+	j, _, err := journal.Open(journal.Options{
+		FS: o.FS, Dir: dir, MetadataLog: filepath.Join(dir, "metadata"), Clock: o.Clock, Rand: rng.New(1),
+		Logger: slog.New(slog.DiscardHandler), Incomplete: func() error { return nil },
+	})
+	if err != nil {
+		t.Fatalf("opening the journal in %s: %v", dir, err)
+	}
+	return j
 }
