@@ -188,6 +188,7 @@ func (l *Log) writeLocked(in *incoming, a Append) error {
 	}
 	l.epochs.noteBatches(in.bytes, v.logEnd)
 	l.noteMarkers(in.bytes, in.last+1)
+	l.keepLocked(in.bytes)
 	v.logEnd = in.last + 1
 	v.activeEnd = seg.Size()
 	v.written += int64(len(in.bytes))

@@ -18,11 +18,15 @@ import (
 // than a sync of the log's own file, even on a slow disk.
 const maxJournaledTail = 256 << 10
 
+// maxReadTail allows for what has arrived since the log chose the journal.
+const maxReadTail = 2 * maxJournaledTail
+
 // journalState is a log's side of its directory's journal.
 type journalState struct {
 	*journal.Journal // may be nil
 
 	seenAt time.Time // see isPresent; only rounds use it
+	kept   keptAppends
 
 	// entered is set by a round before it checks barred, and a truncation sets barred before it checks entered. So
 	// either the round leaves the log alone, or the truncation voids what the round writes.
@@ -237,16 +241,26 @@ func (j *journaledLog) ReadTail(t *journal.Tail) bool {
 	if v == nil || from >= v.logEnd || from < v.segments[0].BaseOffset() {
 		return false
 	}
+	isFilled := j.copyKept(t, v, from)
+	if !isFilled {
+		isFilled = readBack(t, v, from)
+	}
+	if !isFilled || !j.isPresent(v) {
+		return false
+	}
+	t.End = v.logEnd
+	j.journal.written.Store(v.written)
+	return true
+}
+
+// readBack fills an empty tail from the files, with the records of a view from an offset on. It reports whether that
+// has worked.
+func readBack(t *journal.Tail, v *view, from int64) bool {
 	for i := v.floor(from); i < len(v.segments); i++ {
 		if !appendRun(t, v.segments[i], from, v.end(i)) {
 			return false
 		}
 	}
-	if !j.isPresent(v) {
-		return false
-	}
-	t.End = v.logEnd
-	j.journal.written.Store(v.written)
 	// A page that the disk has refused may have left the page cache, and must then never count as durable.
 	return len(t.Runs) > 0 && segment.MeasureIntact(t.Bytes) == len(t.Bytes)
 }
@@ -276,7 +290,7 @@ func appendRun(t *journal.Tail, s *segment.Segment, from, end int64) bool {
 	}
 	region := read.Region
 	defer region.Release()
-	if int64(len(t.Bytes))+region.N > 2*maxJournaledTail { // more may have arrived since ChooseJournal
+	if int64(len(t.Bytes))+region.N > maxReadTail {
 		return false
 	}
 	t.Runs = append(t.Runs, journal.Run{Base: s.BaseOffset(), Pos: region.Off, Len: region.N})

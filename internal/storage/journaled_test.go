@@ -146,7 +146,7 @@ func TestRoundVouchesOnlyForWhatIsSyncedOrCopied(t *testing.T) {
 	e := newJournaledEnv(t, nil)
 	e.appendUnsynced(spec{})
 	check(t, e.log.SyncApart(1)) // the next round notes this
-	e.appendUnsynced(spec{})
+	e.appendUnsynced(spec{size: tooLargeToKeep})
 	e.faults.Set(errfs.Rule{Op: errfs.Read, Path: "*.log", Count: 1, Before: func() { e.appendUnsynced(spec{}) }})
 	e.offer()
 	if e.log.CommitLimit() != 2 || e.log.LogEnd() != 3 {
@@ -197,6 +197,7 @@ func TestJournalDeclinesWhatAReplayCouldNotRestore(t *testing.T) {
 		"given up":        {change: func(e *journaledEnv) { e.log.Abandon() }},
 		"segment removed": {change: func(e *journaledEnv) { check(e.t, e.disk.Remove(firstFile(segment.ExtLog))) }},
 		"damaged in memory": {change: func(e *journaledEnv) {
+			e.appendUnsynced(spec{size: tooLargeToKeep})
 			e.flipBit(firstFile(segment.ExtLog), 8*len(build(spec{}))-1)
 		}},
 		"unreadable": {change: func(e *journaledEnv) {

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"sync"
 	"time"
 )
@@ -80,7 +79,7 @@ func (a *account) settle(took, allowance time.Duration) {
 // ClaimInPlace decides whether a log with so many unsynced bytes should use SyncApart instead of a round. The caller
 // says whether it has other logs for that round. A claim that is never settled only delays later ones.
 func (j *Journal) ClaimInPlace(log Log, bytes int64, hasOthers bool) Claim {
-	if bytes < cmp.Or(j.o.Pace.LargeTail, defaultLargeTail) {
+	if bytes < j.o.Pace.LargeTail {
 		return NoClaim
 	}
 	isAlone := !hasOthers && j.isIdle()

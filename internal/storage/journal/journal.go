@@ -100,6 +100,7 @@ type Journal struct {
 	pressed  atomic.Bool   // the active file has filled up during a checkpoint
 	pacing   pacing
 	inPlace  inPlace
+	kept     ring
 
 	waits, waited atomic.Int64 // see Waits
 

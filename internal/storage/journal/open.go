@@ -21,6 +21,7 @@ type Synced map[string]int64
 func Open(o Options) (*Journal, Synced, error) {
 	o.Pace.Bytes = cmp.Or(o.Pace.Bytes, defaultCheckpointBytes)
 	o.Pace.Age = cmp.Or(o.Pace.Age, defaultCheckpointAge)
+	o.Pace.LargeTail = cmp.Or(o.Pace.LargeTail, defaultLargeTail)
 	j := &Journal{o: o, ownSyncs: make(chan struct{}, MaxOwnSyncs), filled: make(chan struct{}, 1)}
 	j.ended.L = &j.mu
 	j.w = writer{j: j, o: &j.o, seen: map[Log]bool{}}

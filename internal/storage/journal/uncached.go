@@ -1,9 +1,6 @@
 package journal
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
 // A write that bypasses the page cache takes two more operations of the disk, for the parts of a page at its ends.
 // A disk that is short of operations shows that by its long waits, and then gets cached writes again. An account as in
@@ -20,7 +17,7 @@ const (
 
 // IsLargeWrite reports whether a write of so many bytes saves enough by bypassing the page cache.
 func (j *Journal) IsLargeWrite(bytes int64) bool {
-	return bytes > uncachedFactor*cmp.Or(j.o.Pace.LargeTail, defaultLargeTail)
+	return bytes > uncachedFactor*j.o.Pace.LargeTail
 }
 
 // ClaimUncached reports whether the disk is fast enough for such a write. The caller then calls SettleUncached.
