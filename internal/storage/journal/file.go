@@ -15,6 +15,10 @@ const (
 	maxGrowth = 1 << 20
 )
 
+// growthPiece is the size of each write of zeros. Linux caches a file in pieces as large as the writes that have made
+// it, and each later write and sync walks through all blocks of its piece.
+const growthPiece = 16 << 10
+
 // file is one of the two. Only the goroutine that runs a round uses it.
 type file struct {
 	vfs.File
@@ -67,8 +71,12 @@ func (f *file) write(b []byte, pos int64) error {
 // grow makes the file longer by one step, up to a limit.
 func (f *file) grow(limit int64) error {
 	step := min(max(f.size/4, minGrowth), maxGrowth, limit-f.size)
-	if err := f.write(make([]byte, step), f.size); err != nil {
-		return err
+	pos := f.size
+	for zeros := range slices.Chunk(make([]byte, step), growthPiece) {
+		if err := f.write(zeros, pos); err != nil {
+			return err
+		}
+		pos += int64(len(zeros))
 	}
 	f.size += step
 	return nil
