@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 
+	"weir/internal/base/invariant"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
 )
@@ -30,7 +31,8 @@ const minReusedCRC = 4 << 10
 // sumVerified is the checksumFunc for whole batches whose CRCs are right.
 func sumVerified(w *vfs.Written, p []byte, off int64) {
 	for len(p) > 0 {
-		e, rest, _ := batch.NextEntry(p) // the append has walked the same bytes
+		e, rest, err := batch.NextEntry(p)
+		invariant.Check(err == nil, "an append has written a part of a batch")
 		b, isBatch := e.Batch()
 		if isBatch && e.Len() >= minReusedCRC {
 			w.Add(p[:batch.UncheckedLen], off)
