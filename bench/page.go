@@ -206,7 +206,7 @@ the rest lower. A ratio is marked as noisy if the rounds of the two overlap, so 
 %s
 ## Compared with Apache Kafka
 
-The two systems take turns, with the same ´server.properties´. The rows that name Java or librdkafka use those clients' default settings.
+The two systems take turns, with the same ´server.properties´.
 Both keep their defaults for syncs, so **only Weir syncs each write to disk** before it acknowledges it.
 Except at its start, Apache Kafka is warm: its JVM spends less than 5 %% of its CPU time on compiling.
 %s

@@ -48,7 +48,7 @@ func mustRenderBoth(t *testing.T, f, paired resultFile) map[string]string {
 
 func exampleResult(compilerPercent float64) *result {
 	kafkaCPU := usages{{100, compilerPercent}, {100, compilerPercent}}
-	return &result{Name: "java", Kafka: "9.8.7", KafkaCPU: kafkaCPU, Rows: []*row{
+	return &result{Name: sustainedName, Kafka: "9.8.7", KafkaCPU: kafkaCPU, Rows: []*row{
 		{figure{Name: rateRow, Unit: "MB/s", More: true}, map[side][]float64{weirSide: {20, 30}, kafkaSide: {50, 50}}},
 		{figure{Name: cpuRow, Unit: "s/GB"}, map[side][]float64{weirSide: {1, 5}, kafkaSide: {4, 8}}},
 	}}
@@ -63,15 +63,12 @@ func TestOnlyWarmResultsAreHeadlines(t *testing.T) {
 	}{
 		{tablesFile, "| Rate | MB/s | 25.0 (20.0–30.0) | 50.0 (50.0–50.0) | 0.50 |", true, true},
 		{tablesFile, "| 3.00 (1.00–5.00) | 6.00 (4.00–8.00) | 0.50 (noisy) |", true, true},
-		{tablesFile, "Not measured (`ONLY=kcat`)", true, true},
+		{tablesFile, "Not measured (`ONLY=latency`)", true, true},
 		{tablesFile, "Compiling took 4.9 %", true, false},
 		{tablesFile, "it was not warm", false, true},
 		{summaryFile, "Apache Kafka 9.8.7", true, true},
 		{summaryFile, "| 25.0 MB/s | 50.0 MB/s | 0.50 |", true, false},
-		{summaryFile, "- Java producer: 5.0 %. Rate was worse with Weir even so (ratio 0.50).\n", false, true},
-		{"README.md", "| 25.0 MB/s | 50.0 MB/s |", true, false},
-		{"README.md", "(too noisy to tell) | 3.00 s/GB | 6.00 s/GB |", true, false},
-		{"README.zh-CN.md", "（波动太大，无法判断） | 3.00 s/GB | 6.00 s/GB |", true, false},
+		{summaryFile, "- Sustained writes: 5.0 %. Rate was worse with Weir even so (ratio 0.50).\n", false, true},
 	} {
 		inWarm, inCold := strings.Contains(warm[c.file], c.text), strings.Contains(cold[c.file], c.text)
 		if inWarm != c.inWarm || inCold != c.inCold {
@@ -123,7 +120,7 @@ func TestGoals(t *testing.T) {
 }
 
 func TestUnknownLoadIsRefused(t *testing.T) {
-	if _, err := (options{only: []string{"java", "jav"}}).selectGroups(); err == nil {
+	if _, err := (options{only: []string{"latency", "latenc"}}).selectGroups(); err == nil {
 		t.Error("a misspelt name is accepted")
 	}
 }
@@ -173,7 +170,6 @@ func TestEachKafkaIsWarmOrColdByItself(t *testing.T) {
 		{summaryFile, "| Rate | 25.0 MB/s | 50.0 MB/s |", true},
 		{summaryFile, "| Rate | Weir without syncs | 25.0 MB/s | 40.0 MB/s |", true},
 		{summaryFile, "| synced Apache Kafka |", false},
-		{"README.md", "| 25.0 MB/s | 50.0 MB/s | - |", true},
 	} {
 		if strings.Contains(pages[c.file], c.text) != c.want {
 			t.Errorf("%s should have %q: %v", c.file, c.text, c.want)
@@ -183,8 +179,5 @@ func TestEachKafkaIsWarmOrColdByItself(t *testing.T) {
 	pages = mustRender(t, resultFile{Results: results{res}})
 	if !strings.Contains(pages[summaryFile], "| synced Apache Kafka |") {
 		t.Error("a side that has become warm is not in the summary")
-	}
-	if !strings.Contains(pages["README.md"], "| 50.0 MB/s | 5.00 MB/s |") {
-		t.Error("a side that has become warm is not in the README")
 	}
 }

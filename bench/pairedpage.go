@@ -87,36 +87,35 @@ func renderPairedTables(f resultFile) string {
 	return b.String()
 }
 
-// isHeadline reports whether a paired result exists, and compares Weir with a warm Apache Kafka.
-func (r *result) isHeadline() bool { return r != nil && r.rival() == kafkaSide && !r.cold(kafkaSide) }
+// stillCompiling marks a load in which Apache Kafka was not warm. To leave the load out could hide a poor result.
+const stillCompiling = " (Kafka was not fully warm, which favours Weir)"
+
+// isBesideKafka reports whether a paired result exists, and compares Weir with Apache Kafka.
+func (r *result) isBesideKafka() bool { return r != nil && r.rival() == kafkaSide }
 
 // summarizePaired returns the section of the manual, or nothing if no paired load has run beside Apache Kafka.
 func summarizePaired(f resultFile) string {
-	if !slices.ContainsFunc(f.Results, func(r *result) bool { return r.rival() == kafkaSide }) {
+	if !slices.ContainsFunc(f.Results, (*result).isBesideKafka) {
 		return ""
 	}
 	lines := [][]string{{"load", "measure", weirSide.title(), kafkaSide.title(), ratioHeading}}
-	var cold string
 	for _, l := range pairedLoads() {
 		res := f.Results.find(l.name)
-		if res == nil {
+		if !res.isBesideKafka() {
 			continue
 		}
-		if !res.isHeadline() {
-			cold += "- " + l.title + "\n"
-			continue
+		title := l.title
+		if res.cold(kafkaSide) {
+			title += stillCompiling
 		}
 		for _, r := range res.Rows {
 			if !r.Neutral {
 				ratio := r.pairedRatio(kafkaSide).String()
-				lines = append(lines, []string{l.title, r.Name, r.meanCell(weirSide), r.meanCell(kafkaSide), ratio})
+				lines = append(lines, []string{title, r.Name, r.meanCell(weirSide), r.meanCell(kafkaSide), ratio})
 			}
 		}
 	}
-	if cold != "" {
-		cold = "\nThese loads are only in the full results, because Apache Kafka was not warm:\n\n" + cold
-	}
-	return pairedHeading + "\n" + f.conditions() + "\n" + markdown(lines, 2) + cold
+	return pairedHeading + "\n" + f.conditions() + "\n" + markdown(lines, 2)
 }
 
 const pairedHeading = `

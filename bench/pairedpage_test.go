@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-func TestOnlyWarmPairedResultsAreHeadlines(t *testing.T) {
+func TestColdPairedResultsAreMarked(t *testing.T) {
 	const ratio = "| 24.5 MB/s | 50.0 MB/s | 0.49 (0.037–6.44) |"
 	for name, c := range map[string]struct {
 		compilerPercent float64
 		unfinished      bool
 		note            string
-		headline        bool
+		isWarm          bool
 	}{
 		"warm":               {4.9, false, "Compiling took 4.9 %", true},
 		"compiling":          {5, false, "so it was not warm", false},
@@ -25,12 +25,13 @@ func TestOnlyWarmPairedResultsAreHeadlines(t *testing.T) {
 				t.Errorf("%s: %s lacks %q", name, tablesFile, want)
 			}
 		}
-		if strings.Contains(pages[tablesFile], notWarm) == c.headline {
+		if strings.Contains(pages[tablesFile], notWarm) == c.isWarm {
 			t.Errorf("%s: only the goals of a cold result must say so", name)
 		}
 		for _, file := range []string{summaryFile, "README.md", "README.zh-CN.md"} {
-			if strings.Contains(pages[file], ratio) != c.headline {
-				t.Errorf("%s: %s should have the ratio: %v", name, file, c.headline)
+			isMarked := strings.Contains(pages[file], stillCompiling) || strings.Contains(pages[file], readmes[1].cold)
+			if !strings.Contains(pages[file], ratio) || isMarked == c.isWarm {
+				t.Errorf("%s: %s lacks the ratio, or has the wrong mark", name, file)
 			}
 		}
 	}

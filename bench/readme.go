@@ -25,11 +25,6 @@ type headline struct {
 var headlines = []headline{
 	{"start", startRow, "time from a node's start to its first response", "节点从启动到首次响应的时间"},
 	{"start", idleRow, "resident memory of an idle node", "一个空闲节点的常驻内存"},
-	{"java", rateRow, "write rate of Java's producer", "Java 生产者的写入速率"},
-	{"java", cpuRow, "the brokers' CPU time for those writes", "broker 处理这些写入的 CPU 时间"},
-	{"kcat", rateRow, "write rate of librdkafka's producer", "librdkafka 生产者的写入速率"},
-	{"ack", rateRow, "write rate of producers that await each record", "逐条等待确认的生产者的写入速率"},
-	{"stream", rateRow, "write rate of a stream of 10 kB records", "连续写入 10 kB 消息的速率"},
 }
 
 // pairedHeadlines are the rows of the READMEs' table of paired loads.
@@ -37,17 +32,18 @@ var pairedHeadlines = []headline{
 	{"java-capped", rateRow, "write rate of Java's producer, with capped brokers", "Java 生产者的写入速率（broker 的 CPU 受限）"},
 	{"java-capped", cpuRow, "the brokers' CPU time for those writes", "broker 处理这些写入的 CPU 时间"},
 	{"kcat-capped", rateRow, "write rate of librdkafka, with capped brokers", "librdkafka 的写入速率（broker 的 CPU 受限）"},
+	{"kcat-capped", cpuRow, "the brokers' CPU time for those writes", "broker 处理这些写入的 CPU 时间"},
 	{"ack-uncapped", rateRow, "write rate of producers that await each record", "逐条等待确认的生产者的写入速率"},
+	{"reads", firstRateRow, "read rate of librdkafka", "librdkafka 的读取速率"},
 }
 
 // readme is the front page in one language.
 type readme struct {
 	file    string
 	measure string // heads the first column
-	synced  string // heads the column of an Apache Kafka that syncs each write
 	paired  string // heads the first column of the paired loads
 	ratio   string
-	noisy   string
+	cold    string // follows the label of a load in which Apache Kafka was not warm
 	opening string // the sentence with the start time and idle memory of Weir, and then of Apache Kafka
 	label   func(headline) string
 	pauses  pauseWords
@@ -57,10 +53,9 @@ var readmes = []readme{
 	{
 		file:    "README.md",
 		measure: "measure",
-		synced:  "Kafka with syncs",
 		paired:  "with both clusters under load at once",
 		ratio:   ratioHeading,
-		noisy:   " (too noisy to tell)",
+		cold:    stillCompiling,
 		opening: "A node starts in %s s and idles in %s MB, where Kafka [needs %s s and %s MB]",
 		label:   func(h headline) string { return h.english },
 		pauses:  englishPauses,
@@ -68,10 +63,9 @@ var readmes = []readme{
 	{
 		file:    "README.zh-CN.md",
 		measure: "指标",
-		synced:  "开启同步的 Kafka",
 		paired:  "两个集群同时承受负载",
 		ratio:   "比值（95% 置信区间）",
-		noisy:   "（波动太大，无法判断）",
+		cold:    "（Kafka 尚未完全预热，对 Weir 有利）",
 		opening: "节点启动只需 %s 秒，空闲时占用 %s MB 内存，而 Kafka [需要 %s 秒和 %s MB]",
 		label:   func(h headline) string { return h.chinese },
 		pauses:  chinesePauses,
@@ -97,7 +91,7 @@ func (m readme) fillOpening(text string, start *result) (string, error) {
 	return sentence.ReplaceAllLiteralString(text, fmt.Sprintf(m.opening, values...)), nil
 }
 
-// render returns the page with the headlines, except those for which Apache Kafka was not warm.
+// render returns the page with the headlines.
 func (m readme) render(root string, f, paired resultFile, pauses pauseResults) (string, error) {
 	text, err := os.ReadFile(filepath.Join(root, m.file))
 	if err != nil {
@@ -112,38 +106,33 @@ func (m readme) render(root string, f, paired resultFile, pauses pauseResults) (
 	if err != nil {
 		return "", err
 	}
-	lines := [][]string{{m.measure, f.Results.weirTitle(), f.Results.kafkaTitle(), m.synced}}
+	lines := [][]string{{m.measure, f.Results.weirTitle(), f.Results.kafkaTitle()}}
 	for _, h := range headlines {
-		res := f.Results.find(h.workload)
-		r := res.row(h.row)
-		if r == nil || len(r.Samples[kafkaSide]) == 0 || res.KafkaCPU.cold() {
+		r := f.Results.find(h.workload).row(h.row)
+		if r == nil || len(r.Samples[kafkaSide]) == 0 {
 			continue
 		}
-		label := m.label(h)
-		if r.overlaps(kafkaSide) {
-			label += m.noisy
-		}
-		synced := "-"
-		if len(r.Samples[syncedKafkaSide]) > 0 && !res.cold(syncedKafkaSide) {
-			synced = r.medianCell(syncedKafkaSide)
-		}
-		lines = append(lines, []string{label, r.medianCell(weirSide), r.medianCell(kafkaSide), synced})
+		lines = append(lines, []string{m.label(h), r.medianCell(weirSide), r.medianCell(kafkaSide)})
 	}
 	tables := markdown(lines, 1) + m.renderPaired(paired.Results) + m.pauses.render(pauses)
 	return before + readmeBegin + tables + readmeEnd + after, nil
 }
 
-// renderPaired returns a table of the paired loads in which Apache Kafka was warm, or nothing if there is none.
+// renderPaired returns a table of the paired loads that have run beside Apache Kafka, or nothing if there is none.
 func (m readme) renderPaired(all results) string {
 	lines := [][]string{{m.paired, all.weirTitle(), all.kafkaTitle(), m.ratio}}
 	for _, h := range pairedHeadlines {
 		res := all.find(h.workload)
-		if !res.isHeadline() {
+		if !res.isBesideKafka() {
 			continue
+		}
+		label := m.label(h)
+		if res.cold(kafkaSide) {
+			label += m.cold
 		}
 		r := res.row(h.row)
 		ratio := r.pairedRatio(kafkaSide).String()
-		lines = append(lines, []string{m.label(h), r.meanCell(weirSide), r.meanCell(kafkaSide), ratio})
+		lines = append(lines, []string{label, r.meanCell(weirSide), r.meanCell(kafkaSide), ratio})
 	}
 	return markdown(lines, 1)
 }

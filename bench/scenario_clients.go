@@ -9,8 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -41,18 +39,6 @@ func (b *Bench) output(cmd *exec.Cmd) []byte {
 	return stdout.Bytes()
 }
 
-// find returns the number that the pattern captures in a tool's output.
-func (b *Bench) find(out []byte, pattern string) float64 {
-	b.Helper()
-	found := regexp.MustCompile(pattern).FindSubmatch(out)
-	if found == nil {
-		b.Fatalf("nothing matches %s in:\n%s", pattern, out)
-	}
-	v, err := strconv.ParseFloat(string(found[1]), 64)
-	b.check(err)
-	return v
-}
-
 // payloadFile writes lines of 1 KiB and returns the path.
 func (b *Bench) payloadFile(lines int64) string {
 	b.Helper()
@@ -75,24 +61,6 @@ func payloads() [][]byte {
 	return values
 }
 
-// javaProducer runs kafka-producer-perf-test with its defaults. The rate that it reports leaves out the start of its JVM.
-func javaProducer(b *Bench) func() {
-	path := b.payloadFile(1000)
-	return func() {
-		records := volume[int64](b, 300_000, 2000)
-		tp := b.topic(partitions, members)
-		written := b.fill(tp, defaultLoad, 1) // returns when the followers fetch the new topic
-		cmd := b.javaTool("kafka-producer-perf-test", "--payload-file", path, "--topic", tp.name, "--num-records", fmt.Sprint(records),
-			"--throughput", "-1", "--producer-props", "bootstrap.servers="+b.System.Bootstrap()[0])
-		b.throughput(func() work {
-			rate := b.find(b.output(cmd), `([\d.]+) records/sec \([\d.]+ MB/sec\), [\d.]+ ms avg.*95th`)
-			return work{bytes: records << 10, took: time.Duration(float64(records) / rate * float64(time.Second))}
-		})
-		b.ends(tp, written.records+records)
-		b.drop(tp)
-	}
-}
-
 // kcat measures librdkafka. The time includes the start of the process, which takes milliseconds.
 func (b *Bench) kcat(tp topic, bytes int64, args ...string) (out []byte) {
 	cmd := b.newKcat(tp, args...)
@@ -102,37 +70,4 @@ func (b *Bench) kcat(tp topic, bytes int64, args ...string) (out []byte) {
 		return work{bytes: bytes, took: time.Since(start)}
 	})
 	return out
-}
-
-// withKcat has kcat write the production's bytes.
-func (p production) withKcat(b *Bench) func() {
-	lines := amount(b, p.bytes>>10, 2000)
-	path := b.payloadFile(lines)
-	return func() {
-		tp := b.topic(p.shape.partitions, p.shape.replicas)
-		written := b.fill(tp, defaultLoad, 1) // returns when the followers fetch the new topic
-		records, args := lines, []string{"-P"}
-		if b.smallRequests {
-			records /= 20
-			args = append(args, "-c", fmt.Sprint(records), "-X", "batch.num.messages=2", "-X", "sticky.partitioning.linger.ms=0")
-		}
-		b.kcat(tp, records<<10, append(args, "-l", path)...)
-		b.ends(tp, written.records+records)
-		b.drop(tp)
-	}
-}
-
-func kcatConsumer(b *Bench) func() {
-	tp := b.keptTopic(partitions, 1)
-	written := b.fill(tp, defaultLoad, amount[int64](b, gb/2, 2<<20))
-	return func() {
-		records, args := written.records, []string{"-C", "-q", "-o", "beginning", "-f", "."}
-		if b.smallRequests {
-			records /= 3
-			args = append(args, "-X", "message.max.bytes=1000", "-X", fmt.Sprint("fetch.max.bytes=", smallFetchBytes))
-		}
-		if out := b.kcat(tp, records<<10, append(args, "-c", fmt.Sprint(records))...); int64(len(out)) != records {
-			b.Fatalf("read %d records, want %d", len(out), records)
-		}
-	}
 }

@@ -10,7 +10,7 @@ publish = rm -f $(1:%=test/out/%-pauses.json); $2 || failed=1; \
   cp $(1:%=test/out/%-pauses.json) bench/results/ || failed=1; \
   $(GO) test -count=1 -vet=off ./bench -run '^TestPage$$' -page && test -z "$$failed"
 
-# make bench ONLY=java,syncs BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1 CAP=0.4 WARM=15m
+# make bench ONLY=latency,syncs BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1 CAP=0.4 WARM=15m
 bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (up to 100 minutes)
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \

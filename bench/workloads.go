@@ -132,31 +132,16 @@ func singleWorkloads() []workload {
 		prepare: eachRound(firstRead), rounds: 7, summary: summary,
 		goals: []goal{{rateRow, bounds{kafkaSide: 1}}, {cpuRow, bounds{kafkaSide: 0.85}}},
 		about: "Four built-in consumers read 0.5 GB in 12 partitions once. The records were written a few seconds earlier.",
-	}, {
-		name: "kcat-consumer", title: "librdkafka consumer, rereading from one node", needs: "kcat", fewRequests: true,
-		prepare: kcatConsumer, summary: summary,
-		about: "`kcat` with its defaults reads 0.5 GB in 12 partitions from the page cache. All rounds read the same records.",
 	}}
 }
 
-// clusterWorkloads begin with those that send the most requests, which warm Apache Kafka up further for the others.
+// clusterWorkloads begin with the one that sends the most requests, which warms Apache Kafka up further.
 func clusterWorkloads() []workload {
-	kcat := production{shape: shape{partitions, members, 1}, bytes: 300_000 << 10}
-	goals := []goal{{rateRow, bounds{kafkaSide: 1}}, {cpuRow, bounds{kafkaSide: 1}}}
 	return []workload{{
 		name: "latency", title: "franz-go at 1,000 records/s without linger",
 		prepare: eachRound(franzLatency), rounds: 3, summary: []string{p50Row, p99Row},
 		about: "One franz-go client writes to 12 partitions for 30 s in each round, without compression. A latency runs from when a " +
 			"record is due until it is acknowledged, so a stall counts for every record that it delays.",
-	}, {
-		name: "java", title: "Java producer", needs: "java",
-		prepare: javaProducer, rounds: 3, goals: goals, summary: []string{rateRow, cpuRow, memoryRow},
-		about: "`kafka-producer-perf-test` with its defaults writes 300,000 records from a payload file to 12 partitions. " +
-			"Each round starts a new JVM for the client.",
-	}, {
-		name: "kcat", title: "librdkafka producer", needs: "kcat", fewRequests: true,
-		prepare: kcat.withKcat, goals: goals, summary: []string{rateRow, cpuRow},
-		about: "`kcat` with its defaults writes 300,000 lines of a file to 12 partitions.",
 	}, {
 		name: sustainedName, title: "Sustained writes",
 		prepare: eachRound(sustainedWrites), rounds: 3, summary: []string{rateRow, cpuRow},
