@@ -86,7 +86,12 @@ func unwrittenDefaults() []unwrittenDefault {
 			"The number of fetchers [follows the cores](resource-limits.md#large-machines) and the link.",
 			"There are that many for each leader.",
 		},
-		{"replica.fetch.max.bytes", "A follower asks for more of a partition over a [long link](../operate/stretch.md#long-links).", "It never asks for more."},
+		{
+			"replica.fetch.max.bytes",
+			"A follower asks for more of a partition over a [long link](../operate/stretch.md#long-links), " +
+				"or if its syncs are slow.",
+			"It never asks for more.",
+		},
 		{"replica.fetch.response.max.bytes", "Fetches grow over a long link, and the number of fetchers follows the cores and the link.",
 			"They do not grow, and there are ~num.replica.fetchers~ for each leader."},
 		{

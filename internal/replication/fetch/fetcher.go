@@ -62,6 +62,7 @@ type fetcher struct {
 	core  *follower.Core
 	peer  Peer
 	size  *window.Window
+	turn  turn
 	parts map[image.PartitionID]*copied
 	// nextLaneCheckMs is when the bulk lane next looks for partitions that are no longer heavy.
 	nextLaneCheckMs int64
@@ -192,6 +193,7 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 		}
 		sent := f.o.Clock.Now()
 		res, err := f.ask(ctx, req)
+		f.turn = turn{}
 		switch {
 		case err == nil:
 			f.abandoned.Store(false)
@@ -282,6 +284,7 @@ func (f *fetcher) measure(res kmsg.Response, elapsed time.Duration) {
 		return
 	}
 	bytes, _ := follower.CountRecordBytes(fetched)
+	f.turn = turn{bytes: bytes, fetch: elapsed}
 	// Of several replicas that catch up, one may join the ISR during the next response.
 	f.size.SetUrgent(f.key.lane != catchUpLane || len(f.parts) > 1)
 	if f.size.Observe(bytes, elapsed); f.size.Long() {
@@ -320,8 +323,9 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 	f.takeChanges()
 	isTargetDialing := f.handOff()
 	if len(f.toSync) > 0 {
+		began := f.o.Clock.Now()
 		partition.SyncAll(f.o.Clock, f.toSync)
-		f.toSync = nil
+		f.toSync, f.turn.sync = nil, f.o.Clock.Now().Sub(began)
 	}
 	if f.retired.Load() {
 		return nil, 0, true
@@ -335,7 +339,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 	}
 	q, at := f.core.Request(f.nowMs(), follower.Version{
 		Fetch: f.host.Image().Features().FetchVersion(), BrokerEpoch: f.o.Epoch(), Hold: f.hold(),
-		Window: f.size.Size(), Spread: f.spread.Load(), Throttled: f.throttled,
+		Window: f.chooseWindow(), Spread: f.spread.Load(), Throttled: f.throttled,
 	})
 	f.limitWait(q)
 	f.limitSplitWait(q)

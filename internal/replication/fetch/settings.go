@@ -16,7 +16,7 @@ type Settings struct {
 	Backoff      time.Duration // replica.fetch.backoff.ms: the longest pause after a failure
 	Timeout      time.Duration // replica.socket.timeout.ms
 
-	// A limit that is not configured grows on a long link.
+	// A limit that is not configured grows on a long link, and beside slow syncs.
 	MaxBytesGrows, PartitionMaxGrows bool
 	// ServesConsumers says that leaders may send consumers to followers (replica.selector.class).
 	ServesConsumers bool
