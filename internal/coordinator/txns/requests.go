@@ -112,11 +112,13 @@ func (a identified) or(log *kerr.Error) (txn.Identity, *kerr.Error) {
 
 // Init answers InitProducerId for a transactional id.
 func (c *Coordinator) Init(ctx context.Context, id string, timeoutMs int32, was txn.Identity) (txn.Identity, *kerr.Error) {
-	timeout := c.o.Timeout
-	if timeoutMs > 0 {
-		timeout = time.Duration(timeoutMs) * time.Millisecond
-	}
+	timeout := c.getCommitTimeout()
 	a, err := ask(ctx, c, id, "init", timeout, func(m *member, s txn.Step) (txn.Result, identified, bool) {
+		if was == txn.NoIdentity() {
+			if err := c.checkInitCommitted(m, s, id); err != nil {
+				return txn.Result{}, identified{err: err}, false
+			}
+		}
 		if err := m.admit(ctx, s, id, s.State.InitDemand(id)); err != nil {
 			return txn.Result{}, identified{err: err}, false
 		}
@@ -127,6 +129,23 @@ func (c *Coordinator) Init(ctx context.Context, id string, timeoutMs int32, was 
 		notify()
 	}
 	return a.or(err)
+}
+
+// checkInitCommitted refuses a new producer while the last one's epoch awaits its commit. The request may be a repeat,
+// which cannot be recognized, and its sender must be able to see the first one's effect before it fences anybody.
+func (c *Coordinator) checkInitCommitted(m *member, s txn.Step, id string) *kerr.Error {
+	latest := s.State.Txn(id)
+	if latest == nil || latest.Status != txn.Empty {
+		return nil
+	}
+	committed, err := c.rt.Committed(m.partition)
+	if err != nil {
+		return kindOf(err)
+	}
+	if t := committed.Txn(id); t == nil || t.ProducerID != latest.ProducerID || t.Epoch != latest.Epoch {
+		return kerr.ConcurrentTransactions
+	}
+	return nil
 }
 
 type abortKey struct{}

@@ -49,3 +49,48 @@ func TestStalledRequestFailsBeforeTheClientTimesOut(t *testing.T) {
 		}
 	})
 }
+
+// admitFollower changes the ISR without a new election. The follower never fetches, so nothing is committed with it.
+func (r *rig) admitFollower(isInSync bool) {
+	a := isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: r.epoch, PartitionEpoch: r.epoch + 2}
+	if isInSync {
+		a.ISR, a.PartitionEpoch = a.Replicas, r.epoch+1
+	}
+	r.replica.Lead(a, time.Now())
+	synctest.Wait()
+}
+
+func TestInitOutwaitsItsTransactionTimeout(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.lead(1)
+		r.admitFollower(true)
+		time.AfterFunc(time.Second, func() { r.admitFollower(false) })
+		if is, err := r.c.Init(r.ctx, "a", 1, txn.NoIdentity()); err != nil || is.Epoch != 0 {
+			t.Errorf("got %+v, %v", is, err)
+		}
+		time.Sleep(time.Second)
+	})
+}
+
+func TestRepeatedInitTakesOneEpochWhileItsCommitIsSlow(t *testing.T) {
+	for known := range int16(2) { // the number of earlier producers
+		inRig(t, func(r *rig) {
+			r.lead(1)
+			for range known {
+				if _, err := r.init("a", txn.NoIdentity()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			r.admitFollower(true)
+			for range 3 {
+				if _, err := r.init("a", txn.NoIdentity()); err != kerr.CoordinatorNotAvailable {
+					t.Fatalf("without a commit: %v", err)
+				}
+			}
+			r.admitFollower(false)
+			if is, err := r.init("a", txn.NoIdentity()); err != nil || is.Epoch != known+1 {
+				t.Errorf("after %d producers and three attempts, the next one gets %+v, %v", known, is, err)
+			}
+		})
+	}
+}
