@@ -23,9 +23,59 @@ type Deletion struct {
 
 // DeleteRecords deletes the records of partitions before an offset, or before the high watermark for -1. The results are sorted.
 func DeleteRecords(ctx context.Context, c *client.Client, before map[client.Partition]int64) []Deletion {
-	if len(before) == 0 {
-		return nil
+	before, out := resolveEnds(ctx, c, before)
+	if len(before) > 0 {
+		out = append(out, sendDeletion(ctx, c, before)...)
 	}
+	slices.SortFunc(out, func(a, b Deletion) int { return a.Compare(b.Partition) })
+	return out
+}
+
+// resolveEnds replaces -1 by the high watermark, or else a retry would also delete what was written since the first
+// attempt. It leaves out the partitions for which that fails.
+func resolveEnds(
+	ctx context.Context, c *client.Client, before map[client.Partition]int64,
+) (resolved map[client.Partition]int64, failed []Deletion) {
+	resolved = maps.Clone(before)
+	failures := map[client.Partition]error{}
+	for p, offset := range before {
+		if offset == int64(HighWatermark) {
+			delete(resolved, p)
+			failures[p] = errNoResult
+		}
+	}
+	if len(failures) == 0 {
+		return resolved, nil
+	}
+	req := OffsetsRequest(slices.Collect(maps.Keys(failures)), int64(HighWatermark))
+	for _, shard := range c.SendSharded(ctx, "deleteRecords", req) {
+		if shard.Err != nil {
+			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
+				for _, p := range t.Partitions {
+					failures[client.Partition{Topic: t.Topic, Partition: p.Partition}] = shard.Err
+				}
+			}
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				at := client.Partition{Topic: t.Topic, Partition: p.Partition}
+				failures[at] = client.Refused(p.ErrorCode, nil)
+				if p.ErrorCode == 0 {
+					resolved[at] = p.Offset
+				}
+			}
+		}
+	}
+	for p, err := range failures {
+		if err != nil {
+			failed = append(failed, Deletion{Partition: p, Err: err})
+		}
+	}
+	return resolved, failed
+}
+
+func sendDeletion(ctx context.Context, c *client.Client, before map[client.Partition]int64) []Deletion {
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.TimeoutMillis = c.TimeoutMs()
 	for _, p := range slices.SortedFunc(maps.Keys(before), client.Partition.Compare) {
@@ -54,6 +104,5 @@ func DeleteRecords(ctx context.Context, c *client.Client, before map[client.Part
 			}
 		}
 	}
-	slices.SortFunc(out, func(a, b Deletion) int { return a.Compare(b.Partition) })
 	return out
 }

@@ -3,6 +3,7 @@
 //	client.go      Connect
 //	command.go     what a client needs from the command that it works for
 //	send.go        the path of every request; route.go: its server; retry.go: what is retried; failure.go: its errors
+//	transaction.go a change of a transactional id, which is repeated only if it is still needed
 //	library.go     access to franz-go's clients
 //	find.go        which cluster a command means; pipe.go: settings that can be read only once
 //	announce.go    naming that cluster before a change

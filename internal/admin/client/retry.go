@@ -63,8 +63,10 @@ func alreadyDone(key kmsg.Key) []error {
 	}[key]
 }
 
-// isRepeatable is false for a change that would succeed twice.
-func isRepeatable(key kmsg.Key) bool { return key != kmsg.CreateDelegationToken }
+// isRepeatable is false for a change that would succeed twice. A second marker would end the next transaction.
+func isRepeatable(key kmsg.Key) bool {
+	return key != kmsg.CreateDelegationToken && key != kmsg.WriteTxnMarkers
+}
 
 // libraryRetries lets the library follow leaders that move, but never repeat a change that a Delivery must know about.
 func libraryRetries(limit time.Duration) kgo.Opt {

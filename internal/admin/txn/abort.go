@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
@@ -29,18 +28,6 @@ func WriteMarker(ctx context.Context, c *client.Client, at client.Partition, mar
 	resp, err := client.SendWhole[kmsg.Response](ctx, c, "abortTransaction", client.Routed, req)
 	if resp != nil && errors.As(err, new(*client.Error)) {
 		return fmt.Errorf("%s: %w", at, err)
-	}
-	return err
-}
-
-// Terminate takes a transactional id over, as a new producer would: its coordinator aborts what is open and fences the old one.
-func Terminate(ctx context.Context, c *client.Client, id string) error {
-	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID = kmsg.StringPtr(id)
-	req.TransactionTimeoutMillis = 1
-	_, err := client.Send[*kmsg.InitProducerIDResponse](ctx, c, "fenceProducer", req)
-	if errors.Is(err, kerr.ConcurrentTransactions) {
-		return fmt.Errorf("the coordinator has not finished ending the transaction: %w", err)
 	}
 	return err
 }
