@@ -21,10 +21,11 @@ func (g *Group) Describe(img *image.Image, reported Progress) kmsg.StreamsGroupD
 		d.Topology = describeTopology(g.topology, img)
 	}
 	for id, m := range sorted.All(g.members) {
+		held := newTasks(slices.Concat(m.assigned, m.revoking))
 		row := kmsg.StreamsGroupDescribeResponseGroupMember{
 			MemberID: id, MemberEpoch: m.epoch, InstanceID: m.meta.InstanceID, RackID: m.meta.RackID,
 			ClientID: m.meta.ClientID, ClientHost: m.meta.ClientHost, TopologyEpoch: m.meta.TopologyEpoch, ProcessID: m.meta.ProcessID,
-			Assignment: m.assigned.describe(), TargetAssignment: g.target(id).describe(),
+			Assignment: held.describe(), TargetAssignment: g.target(id).describe(),
 		}
 		row.TaskOffsets, row.TaskEndOffsets = describePositions(reported[id].offsets), describePositions(reported[id].ends)
 		if e := m.meta.UserEndpoint; e != nil {

@@ -255,7 +255,7 @@ func (g *Group) Tombstones() (out []Record) {
 	for id := range sorted.All(g.targets) {
 		out = append(out, Record{Kind: KindTargetMember, Group: g.ID, Member: id})
 	}
-	for _, kind := range []Kind{KindTarget, KindGroup, KindTopology} {
+	for _, kind := range []Kind{KindTarget, KindTopology, KindGroup} {
 		out = append(out, Record{Kind: kind, Group: g.ID})
 	}
 	return out

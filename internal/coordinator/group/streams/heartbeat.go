@@ -59,7 +59,8 @@ func (g *Group) Heartbeat(s *Step, q *request, from classic.Client) (*response, 
 	r.HeartbeatIntervalMillis = int32(s.Settings.Heartbeat.Milliseconds())
 	r.TaskOffsetIntervalMillis, r.AcceptableRecoveryLag = int32(s.Settings.OffsetInterval.Milliseconds()), s.Settings.RecoveryLag
 	r.Status, s.Missing = d.statuses(m, delay, layout, q.Version), layout.Missing
-	missedResponse := q.MemberEpoch < before.epoch
+	// A revocation keeps the epoch, so only the member's list shows that it may have missed one.
+	missedResponse := q.MemberEpoch < before.epoch || reportOf(q).contradicts(m.assigned)
 	if q.MemberEpoch == 0 || missedResponse || !slices.Equal(m.assigned, before.assigned) {
 		r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = m.assigned.rows(active), m.assigned.rows(standby), m.assigned.rows(warmup)
 	}
@@ -127,6 +128,9 @@ func (d *draft) updateMember(q *request, from classic.Client) (reason string) {
 // updatedMetadata returns v with the fields that the request sets.
 func updatedMetadata(v records.StreamsGroupMemberMetadataValue, q *request, from classic.Client) *records.StreamsGroupMemberMetadataValue {
 	v.ClientID, v.ClientHost, v.RackID = from.ID, from.Host, cmp.Or(q.RackID, v.RackID)
+	if q.MemberEpoch == 0 {
+		v.RackID = q.RackID // a join without one has none
+	}
 	if q.InstanceID != nil {
 		if v.InstanceID = q.InstanceID; q.MemberEpoch == 0 {
 			v.UserEndpoint = nil // the instance may have stopped serving queries
@@ -164,7 +168,11 @@ func (d *draft) checkTopology(q *request) (*resolution, *Error) {
 	case q.Topology == nil:
 	case d.topology == nil:
 		d.write(KindTopology, "", topology.Record(q.Topology))
-	case q.Topology.Epoch >= d.topology.Epoch && !d.topology.Equal(topology.New(topology.Record(q.Topology))):
+	case q.Topology.Epoch < d.topology.Epoch, d.topology.Equal(topology.New(topology.Record(q.Topology))):
+	case q.Topology.Epoch == d.topology.Epoch:
+		return nil, refuse(kerr.StreamsInvalidTopologyEpoch,
+			"The group has another topology at epoch %d. All of its members must run the same one.", q.Topology.Epoch)
+	default:
 		return nil, refuse(kerr.InvalidRequest, "Topology updates are not supported yet.")
 	}
 	layout := d.s.resolve(d.topology)

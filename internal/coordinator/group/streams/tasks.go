@@ -116,3 +116,14 @@ func (r report) mayOwn(matches func(task) bool) bool {
 
 // within reports whether the sender is known to own nothing but s.
 func (r report) within(s tasks) bool { return !r.mayOwn(func(t task) bool { return !s.has(t) }) }
+
+// contradicts reports whether the sender lists its tasks, and they are not s.
+func (r report) contradicts(s tasks) bool {
+	listed := 0
+	for _, rows := range r {
+		for _, row := range rows {
+			listed += len(row.Partitions)
+		}
+	}
+	return r[active] != nil && (listed != len(s) || !r.within(s))
+}

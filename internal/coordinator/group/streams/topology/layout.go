@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -91,10 +90,6 @@ func (r *resolver) count(topic string) int32 { return cmp.Or(r.existing(topic), 
 
 // copartition gives the repartition topics of each copartition group the same partition count as its other topics.
 func (r *resolver) copartition() *Status {
-	var common int32
-	if counts := slices.Compact(slices.Sorted(maps.Values(r.fixed))); len(counts) == 1 {
-		common = counts[0]
-	}
 	for i := range r.Subtopologies {
 		s := &r.Subtopologies[i]
 		for _, g := range s.CopartitionGroups {
@@ -105,7 +100,7 @@ func (r *resolver) copartition() *Status {
 			for _, at := range g.RepartitionSourceTopics {
 				internal = append(internal, s.RepartitionSourceTopics[at].Name)
 			}
-			if status := r.align(sources, internal, common); status != nil {
+			if status := r.align(sources, internal); status != nil {
 				return status
 			}
 		}
@@ -114,22 +109,23 @@ func (r *resolver) copartition() *Status {
 }
 
 // align aligns one copartition group. Its count is that of its sources, else that of its fixed topics, else that of its
-// existing topics. If it has none of these, Kafka expects common: the count that all fixed topics of the topology share.
-func (r *resolver) align(sources, internal []string, common int32) *Status {
-	anchors, listed := sources, sources
+// existing topics, else that of its widest topic.
+func (r *resolver) align(sources, internal []string) *Status {
+	anchors := sources
 	if len(sources) == 0 {
-		anchors, listed = slices.DeleteFunc(slices.Clone(internal), func(name string) bool { return r.fixed[name] == 0 }), internal
+		anchors = slices.DeleteFunc(slices.Clone(internal), func(name string) bool { return r.fixed[name] == 0 })
 	}
 	var anchored, existing, widest int32
 	for _, name := range anchors {
 		if anchored = r.count(name); anchored != r.count(anchors[0]) {
-			return mispartitioned("Following topics do not have the same number of partitions: [{%s}]", r.listCounts(listed))
+			const text = "Following topics do not have the same number of partitions: [{%s}]"
+			return mispartitioned(text, r.listCounts(anchors))
 		}
 	}
 	for _, name := range internal {
 		existing, widest = max(existing, r.existing(name)), max(widest, r.wanted[name])
 	}
-	n := cmp.Or(anchored, existing, common, widest)
+	n := cmp.Or(anchored, existing, widest)
 	for _, name := range internal {
 		if r.fixed[name] == 0 {
 			r.wanted[name] = n

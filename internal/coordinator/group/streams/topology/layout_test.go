@@ -14,8 +14,6 @@ import (
 	"weir/internal/protocol/records"
 )
 
-type copartitionGroup = records.StreamsGroupTopologyValueSubtopologyCopartitionGroup
-
 // parse reads subtopologies like "source <repartition <fixed=4 >sink +changelog". A word "=" copartitions all inputs before it.
 func parse(lines ...string) *Topology {
 	v := &records.StreamsGroupTopologyValue{}
@@ -65,7 +63,8 @@ func TestResolve(t *testing.T) {
 		{"foreign-key join", "two <q = >r; five <r = >q", nil, "create q=2 r=5"},
 		{"join of repartition topics", "two >r; five >q; <r <q = +c", nil, "create c=5 q=5 r=5"},
 		{"join with a fixed one", "two >r; five >q; <r=3 <q =", nil, "create q=3 r=3"},
-		{"join beside a fixed one", "two >r >p; five >q; <r <q =; <p=3", nil, "create p=3 q=3 r=3"},
+		{"join beside a fixed one", "two >r >p; five >q; <r <q =; <p=3", nil, "create p=3 q=5 r=5"},
+		{"a join's topics exist", "two >r >p; five >q; <r <q =; <p=3", cluster{"r": 3, "q": 3}, "create p=3"},
 		{"fixed ones differ", "<r=3 <q=4 =", nil, "Following topics do not have the same number of partitions: [{q=4, r=3}]"},
 		{"a source as its own changelog", "two +two", nil, "tasks [2]"},
 		{"loop", "<r >q; <q >r", nil, "There may be loops"},
@@ -179,5 +178,22 @@ func TestRandomTopologiesAreReadyOnceTheirTopicsExist(t *testing.T) {
 	}
 	if ready < 500 {
 		t.Errorf("only %d topologies were valid", ready)
+	}
+}
+
+func TestOrderOfCopartitioningIsNoDifference(t *testing.T) {
+	build := func(groups ...[]int16) *Topology {
+		s := Subtopology{SourceTopics: []string{"a", "b", "c", "d"}}
+		for _, indexes := range groups {
+			s.CopartitionGroups = append(s.CopartitionGroups, copartitionGroup{SourceTopics: indexes})
+		}
+		return New(&records.StreamsGroupTopologyValue{Subtopologies: []Subtopology{s}})
+	}
+	stored := build([]int16{0, 1}, []int16{2, 3})
+	if !stored.Equal(build([]int16{3, 2}, []int16{1, 0})) {
+		t.Error("the same joins in another order differ")
+	}
+	if stored.Equal(build([]int16{0, 2}, []int16{1, 3})) {
+		t.Error("other joins are the same")
 	}
 }

@@ -21,6 +21,8 @@ import (
 type (
 	Subtopology   = records.StreamsGroupTopologyValueSubtopology
 	InternalTopic = records.StreamsGroupTopologyValueTopicInfo
+
+	copartitionGroup = records.StreamsGroupTopologyValueSubtopologyCopartitionGroup
 )
 
 // Limits of a topology.
@@ -87,16 +89,43 @@ func (t *Topology) Reader(topic string) (id string, ok bool) {
 	return t.Subtopologies[readers[len(readers)-1]].SubtopologyID, true
 }
 
-// Equal reports whether two topologies differ at most in the order of their subtopologies.
+// Equal reports whether two topologies differ at most in the order of their subtopologies, their copartition groups and
+// the indexes in those. Kafka Streams derives the last two from the order of an application's statements.
 func (t *Topology) Equal(other *Topology) bool { return bytes.Equal(t.encode(), other.encode()) }
 
 func (t *Topology) encode() []byte {
-	return (&records.StreamsGroupTopologyValue{Epoch: t.Epoch, Subtopologies: t.Subtopologies}).AppendTo(nil, 0)
+	v := records.StreamsGroupTopologyValue{Epoch: t.Epoch, Subtopologies: slices.Clone(t.Subtopologies)}
+	for i := range v.Subtopologies {
+		s := &v.Subtopologies[i]
+		s.CopartitionGroups = sortCopartitionGroups(s.CopartitionGroups)
+	}
+	return v.AppendTo(nil, 0)
 }
+
+// sortCopartitionGroups returns a sorted copy, whose indexes are sorted too.
+func sortCopartitionGroups(groups []copartitionGroup) []copartitionGroup {
+	sortIndexes := func(indexes []int16) []int16 { return slices.Sorted(slices.Values(indexes)) }
+	out := make([]copartitionGroup, len(groups))
+	for i, g := range groups {
+		out[i].SourceTopics = sortIndexes(g.SourceTopics)
+		out[i].SourceTopicRegex = sortIndexes(g.SourceTopicRegex)
+		out[i].RepartitionSourceTopics = sortIndexes(g.RepartitionSourceTopics)
+	}
+	slices.SortFunc(out, func(a, b copartitionGroup) int {
+		return cmp.Or(
+			slices.Compare(a.SourceTopics, b.SourceTopics),
+			slices.Compare(a.SourceTopicRegex, b.SourceTopicRegex),
+			slices.Compare(a.RepartitionSourceTopics, b.RepartitionSourceTopics),
+		)
+	})
+	return out
+}
+
+var errNegativeEpoch = errors.New("Topology epoch must be non-negative.")
 
 func (t *Topology) check() error {
 	if t.Epoch < 0 {
-		return errors.New("Topology epoch must be non-negative.")
+		return errNegativeEpoch
 	}
 	for i := range t.Subtopologies {
 		s := &t.Subtopologies[i]
@@ -121,8 +150,11 @@ func outside(indexes []int16, n int) bool {
 	return slices.ContainsFunc(indexes, func(i int16) bool { return i < 0 || int(i) >= n })
 }
 
-// CheckRequest refuses a topology that is too large, or that sets the partition count of a changelog.
+// CheckRequest refuses a topology that is too large, has a negative epoch, or sets the partition count of a changelog.
 func CheckRequest(q *kmsg.StreamsGroupHeartbeatRequestTopology) error {
+	if q.Epoch < 0 {
+		return errNegativeEpoch
+	}
 	entries := len(q.Subtopologies)
 	for i := range q.Subtopologies {
 		s := &q.Subtopologies[i]
@@ -160,7 +192,7 @@ func Record(q *kmsg.StreamsGroupHeartbeatRequestTopology) *records.StreamsGroupT
 			StateChangelogTopics: storedTopics(s.StateChangelogTopics),
 		}
 		for _, g := range s.CopartitionGroups {
-			row.CopartitionGroups = append(row.CopartitionGroups, records.StreamsGroupTopologyValueSubtopologyCopartitionGroup{
+			row.CopartitionGroups = append(row.CopartitionGroups, copartitionGroup{
 				SourceTopics: g.SourceTopics, SourceTopicRegex: g.SourceTopicRegex, RepartitionSourceTopics: g.RepartitionSourceTopics,
 			})
 		}
