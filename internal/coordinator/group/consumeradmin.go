@@ -72,7 +72,7 @@ func (c *Core) DescribeConsumer(s Step, id string) kmsg.ConsumerGroupDescribeRes
 		d.Group, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, &err.Text
 		return d
 	}
-	return g.Describe(s.Image, c.config.Consumer.Assignors[0])
+	return g.Describe(s.Image, c.config.Consumer.Assignors)
 }
 
 // MayFetch is whether a member may read the group's offsets.

@@ -99,8 +99,26 @@ func (c *Core) beat(s Step, st *consumer.Step, q *kmsg.ConsumerGroupHeartbeatReq
 			return Result{}
 		}
 	}
+	if q.MemberID == "" {
+		c.expireIfRefused(r, q.Group, *m.MemberID)
+	}
 	c.scheduleExpiry(s.Now)
 	return m, nil
+}
+
+// expireIfRefused ends the session of a member whose id the coordinator has chosen, if its join is not committed in
+// time. The client then joins under another id, and would wait for the partitions of the first.
+func (c *Core) expireIfRefused(r *Result, group, member string) {
+	then := r.Then
+	r.Then = func(s Step, failed *kerr.Error) Result {
+		if failed != nil {
+			c.soft.members.Set(consumer.Timer{Kind: consumer.MemberSession, Group: group, Member: member}, s.Now)
+		}
+		if then == nil {
+			return Result{}
+		}
+		return then(s, failed)
+	}
 }
 
 // consumerFor finds a consumer group. With create set it makes one, also of a classic
@@ -220,6 +238,8 @@ func (c *Core) joinConsumer(s Step, g *consumer.Group, q *kmsg.JoinGroupRequest,
 		m = classic.RefusedJoin(q.Version, "", err.Kind)
 	case downgrade != nil:
 		c.downgrade(s, st, g, nil, downgrade, &r)
+	case q.MemberID == "" && q.InstanceID == nil && m.ErrorCode == 0: // a static member's repeat takes its own place
+		c.expireIfRefused(&r, q.Group, m.MemberID)
 	}
 	r.takeConsumer(c, st)
 	r.Answers = append(r.Answers, classic.Answer{To: to, Response: m})

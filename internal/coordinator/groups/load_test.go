@@ -65,6 +65,9 @@ func TestReadsAreServedBelowMinISR(t *testing.T) {
 		if err := r.commit(9); !errors.Is(err, kerr.CoordinatorLoadInProgress) {
 			r.Errorf("commit: %v", err)
 		}
+		if s := answered(r, "sync", r.sync(&kmsg.JoinGroupResponse{})); s.ErrorCode != kerr.RebalanceInProgress.Code {
+			r.Errorf("sync: %v", kerr.ErrorForCode(s.ErrorCode))
+		}
 
 		both := []int32{1, 2}
 		r.replica(0).Lead(isr.Assignment{Replicas: both, ISR: both, LeaderEpoch: r.epoch, PartitionEpoch: r.epoch + 1}, time.Now())

@@ -32,6 +32,9 @@ func (g *Groups) Join(ctx context.Context, q *kmsg.JoinGroupRequest, from classi
 // Sync waits for the leader's assignment.
 func (g *Groups) Sync(ctx context.Context, q *kmsg.SyncGroupRequest) kmsg.Response {
 	r, err := g.ask(ctx, q.Group, q, "sync", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Sync(s, q, to) })
+	if err == kerr.CoordinatorLoadInProgress {
+		err = kerr.RebalanceInProgress // Java's consumer would throw the other one at its application
+	}
 	if err != nil {
 		return &kmsg.SyncGroupResponse{Version: q.Version, ErrorCode: err.Code, MemberAssignment: []byte{}}
 	}

@@ -117,10 +117,10 @@ func (g *Group) Describe(d *kmsg.DescribeGroupsResponseGroup) {
 	d.Members = slices.Grow(d.Members, g.Size())
 	for m := range g.members.all() {
 		e := kmsg.DescribeGroupsResponseGroupMember{
-			MemberID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost, MemberAssignment: m.Assignment,
+			MemberID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost,
 		}
 		if g.phase == stable {
-			e.ProtocolMetadata = g.metadata(m)
+			e.ProtocolMetadata, e.MemberAssignment = g.metadata(m), m.Assignment
 		}
 		d.Members = append(d.Members, e)
 	}

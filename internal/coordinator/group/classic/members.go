@@ -23,7 +23,7 @@ type Member struct {
 	ClientID, ClientHost             string
 	Protocols                        []Protocol // in order of preference
 	SessionTimeout, RebalanceTimeout int32      // milliseconds
-	Assignment                       []byte
+	Assignment                       []byte     // the last committed one, which a rebalance leaves in place
 
 	join, sync *Waiting // held requests
 	newcomer   bool

@@ -144,9 +144,6 @@ func (g *Group) rejoin(s *Step, why string) {
 	g.note(s, "generation %d ends: %s", g.generation, why)
 	s.Notices = append(s.Notices, notice.New(notice.GroupRebalancing, g.ID, "generation", g.generation, "cause", why))
 	if g.phase == assigning {
-		for m := range g.members.all() {
-			m.Assignment = nil
-		}
 		g.releaseSyncs(s, kerr.RebalanceInProgress)
 	}
 	g.why = why

@@ -19,7 +19,7 @@ func (g *Group) targetsDue(s *Step) bool {
 // computeTargets runs the assignor and writes the targets that are new.
 func (u *update) computeTargets() error {
 	in := assignor.Group{Members: u.assignorMembers(), Partitions: u.s.countPartitions}
-	targets, err := assignor.Assign(u.electAssignor(u.s.Config.Assignors[0]), &in)
+	targets, err := assignor.Assign(u.electAssignor(u.s.Config.Assignors), &in)
 	if err != nil {
 		return err
 	}
@@ -72,17 +72,15 @@ func (s *Step) countPartitions(id uuid.UUID) int32 {
 
 // assignorChanged reports whether the update has made the group prefer another assignor.
 func (u *update) assignorChanged() bool {
-	fallback := u.s.Config.Assignors[0]
-	return u.electAssignor(fallback) != u.before.electAssignor(fallback)
+	return u.electAssignor(u.s.Config.Assignors) != u.before.electAssignor(u.s.Config.Assignors)
 }
 
-// electAssignor returns the assignor that most members prefer. The last name wins a tie: uniform, which moves least.
-func (g *Group) electAssignor(fallback string) string {
-	winner, most := fallback, 0
-	for name, votes := range sorted.All(g.assignors) {
-		if votes >= most {
-			winner, most = name, votes
-		}
-	}
-	return winner
+// electAssignor returns the configured assignor that most members prefer, and the earlier one of equals. Members may
+// have chosen others under another coordinator.
+func (g *Group) electAssignor(configured []string) string {
+	return slices.MaxFunc(configured, func(a, b string) int {
+		votesForA, _ := g.assignors.Get(a)
+		votesForB, _ := g.assignors.Get(b)
+		return votesForA - votesForB
+	})
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // Describe tells of the group. Topics that are no more are left out.
-func (g *Group) Describe(img *image.Image, defaultAssignor string) kmsg.ConsumerGroupDescribeResponseGroup {
+func (g *Group) Describe(img *image.Image, assignors []string) kmsg.ConsumerGroupDescribeResponseGroup {
 	d := kmsg.NewConsumerGroupDescribeResponseGroup()
 	d.Group, d.State, d.Epoch, d.AssignmentEpoch = g.ID, g.State().String(), g.Epoch, g.AssignmentEpoch
-	d.AssignorName = g.electAssignor(defaultAssignor)
+	d.AssignorName = g.electAssignor(assignors)
 	d.Members = []kmsg.ConsumerGroupDescribeResponseGroupMember{}
 	for id, m := range sorted.All(g.members) {
 		d.Members = append(d.Members, m.describe(img, g.Target(id)))

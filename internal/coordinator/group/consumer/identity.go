@@ -45,8 +45,12 @@ func (g *Group) identify(who identity, c claim) (m *Member, takeover bool, err *
 	if holder == nil {
 		return g.orNew(who.id), false, nil
 	}
+	isInUse := !holder.away() && holder.Classic == nil
+	if isInUse && who.id == holder.ID { // it has been fenced, or has missed the response to its join
+		return holder, false, nil
+	}
 	isOther := who.id != holder.ID && g.Member(who.id) != nil
-	if isOther || c == claimVacant && !holder.away() && holder.Classic == nil {
+	if isOther || c == claimVacant && isInUse {
 		return nil, false, refuse(kerr.UnreleasedInstanceID,
 			"Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.",
 			who.id, *who.instance, holder.ID)
