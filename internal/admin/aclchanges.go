@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -84,10 +83,11 @@ func ACLMistakes(e acl.Entry, askForPrefix string) []string {
 	case kind == "Group":
 		out = append(out, "a group's ACL matches only OAuth logins at Weir brokers with "+config.KeyGroupsClaim)
 	}
-	_, err := netip.ParseAddr(e.Host)
+	_, isAddress := acl.ParseHost(e.Host)
 	_, errRange := acl.ParseRange(e.Host)
-	if e.Host != acl.Wildcard && errRange != nil && (err != nil || strings.Contains(e.Host, "::")) {
-		out = append(out, fmt.Sprintf("host %q matches no client: write *, a CIDR range, or an address such as 10.0.0.1 or 0:0:0:0:0:0:0:1", e.Host))
+	if e.Host != acl.Wildcard && errRange != nil && !isAddress {
+		const advice = "write *, a CIDR range, or an address such as 10.0.0.1 or 2001:db8::1"
+		out = append(out, fmt.Sprintf("host %q matches no client: %s", e.Host, advice))
 	}
 	return out
 }

@@ -95,7 +95,7 @@ func newACLChange(current, add, remove []acl.Entry) aclChange {
 
 // pickAddress returns an address that an ACL's host matches. The zero value matches only the wildcard.
 func pickAddress(host string) netip.Addr {
-	if address, err := netip.ParseAddr(host); err == nil {
+	if address, ok := acl.ParseHost(host); ok {
 		return address
 	}
 	if network, err := acl.ParseRange(host); err == nil {

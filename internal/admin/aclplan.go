@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -61,9 +60,9 @@ func ParsePrincipal(text string) (principal.Principal, error) {
 	return who, nil
 }
 
-// NormalizeHost spells an address in the only way that brokers match.
+// NormalizeHost spells an address in the way that all brokers match.
 func NormalizeHost(host string) string {
-	if addr, err := netip.ParseAddr(host); err == nil {
+	if addr, ok := acl.ParseHost(host); ok {
 		return acl.FormatHost(addr)
 	}
 	return host

@@ -77,7 +77,7 @@ func TestDecide(t *testing.T) {
 		{subject("bob", "10.0.0.1"), read, "pub1", Allowed},
 		{subject("bob", "::ffff:10.0.0.9"), read, "pub1", DeniedByACL},
 		{subject("carol", "::1"), write, "six", Allowed},
-		{subject("dave", "::1"), write, "six", DeniedNoMatch},
+		{subject("dave", "::1"), write, "six", Allowed},
 		{subject("erin", "127.0.0.1"), write, "named", DeniedNoMatch},
 		{subject("root", "10.0.0.1"), read, "orders", Allowed},
 		{Subject{Principal: principal.Principal{Type: "User", Name: "alice", Token: true}}, read, "orders", Allowed},

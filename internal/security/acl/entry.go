@@ -12,7 +12,6 @@
 package acl
 
 import (
-	"fmt"
 	"net/netip"
 	"strings"
 
@@ -82,24 +81,4 @@ func (e Entry) covers(name string) bool {
 		return strings.HasPrefix(name, e.ResourceName)
 	}
 	return e.ResourceName == name || e.ResourceName == Wildcard
-}
-
-// parseHost returns the address that an ACL's host matches. Kafka compares text, so only Java's spelling matches:
-// 0:0:0:0:0:0:0:1, and neither ::1 nor localhost. Accepting more would give the nodes of a mixed cluster different rules.
-func parseHost(text string) (netip.Addr, bool) {
-	addr, err := netip.ParseAddr(text)
-	return addr, err == nil && FormatHost(addr) == text
-}
-
-// FormatHost returns the text that an ACL needs to match an address.
-func FormatHost(addr netip.Addr) string {
-	if addr = addr.Unmap(); !addr.Is6() {
-		return addr.String()
-	}
-	b := addr.As16()
-	groups := make([]string, 0, len(b)/2)
-	for i := 0; i < len(b); i += 2 {
-		groups = append(groups, fmt.Sprintf("%x", uint16(b[i])<<8|uint16(b[i+1])))
-	}
-	return strings.Join(groups, ":")
 }

@@ -97,7 +97,7 @@ func commonLength(a, b string) int {
 // rule is what remains of an ACL once its pattern and grantee are known.
 type rule struct {
 	id         uuid.UUID
-	host       string // a range has several spellings
+	host       string // an address or a range has several spellings
 	operation  kmsg.ACLOperation
 	permission kmsg.ACLPermissionType
 }
@@ -131,7 +131,7 @@ func granteeOf(e Entry) grantee {
 			return rangeGrantee(p, network)
 		}
 	}
-	host, validHost := parseHost(e.Host)
+	host, validHost := ParseHost(e.Host)
 	if !validPrincipal || !validHost && e.Host != Wildcard {
 		text := e.Principal + "\x00" + e.Host
 		return grantee{hash: int32(xxh3.HashString(text)), unusable: text}

@@ -55,7 +55,8 @@ func (l plainList) appliesTo(e Entry, who Subject) bool {
 	if network, err := netip.ParsePrefix(e.Host); err == nil {
 		return l.ranges && network.Contains(host)
 	}
-	return e.Host == "*" || e.Host == strings.Replace(host.String(), "::", ":0:0:0:0:0:0:", 1)
+	return e.Host == "*" || e.Host == host.String() ||
+		e.Host == strings.Replace(host.String(), "::", ":0:0:0:0:0:0:", 1)
 }
 
 func (l plainList) decide(who Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) Decision {

@@ -140,14 +140,14 @@ func (sel Selection) selectExact(all []admin.Binding) ([]admin.Binding, error) {
 	if err != nil {
 		return nil, err
 	}
-	hosts := slices.Concat(sel.Hosts, normalizeHosts(sel.Hosts))
+	hosts := normalizeHosts(sel.Hosts)
 	var selected []admin.Binding
 	for _, b := range all {
 		pattern := admin.Binding{ResourceType: b.ResourceType, PatternType: b.PatternType, Name: b.Name}
 		isOperation := func(name string) bool { return name == b.Operation || resolveOperation(name, b) == b.Operation }
 		if b.Principal == who.String() &&
 			(len(sel.Resources) == 0 || slices.Contains(sel.Resources, pattern)) &&
-			(len(hosts) == 0 || slices.Contains(hosts, b.Host)) &&
+			(len(hosts) == 0 || slices.Contains(hosts, admin.NormalizeHost(b.Host))) &&
 			(len(names) == 0 || slices.ContainsFunc(names, isOperation)) {
 			selected = append(selected, b)
 		}

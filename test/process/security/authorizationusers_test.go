@@ -59,7 +59,7 @@ func tableUsers() []user {
 		{"host-other", []string{topic + " 127.0.0.2"}},
 		{"host-denied", []string{topic, "deny all topic foo+ 127.0.0.1"}},
 		{"host-ipv6", []string{topic + " 0:0:0:0:0:0:0:1"}},
-		{"host-spellings", []string{topic + " ::1", topic + " [::1]", topic + " ::ffff:127.0.0.1", topic + " localhost"}},
+		{"host-no-address", []string{topic + " [::1]", topic + " localhost"}},
 		{"host-cidr", []string{topic + " 127.0.0.0/8", topic + " ::/0", topic + " 0:0:0:0:0:0:0:1/128"}},
 	}
 	for _, r := range []struct{ name, resource, operations string }{
