@@ -107,7 +107,8 @@ func (h *ShareFetch) session(
 	}
 	asksForRecords := req.MaxBytes != 0 || req.MinBytes != 0 || req.MaxRecords != 0 || req.MaxWaitMillis != 0
 	switch {
-	case req.IsRenewAck && asksForRecords, req.ShareAcquireMode != acquireBatches && req.ShareAcquireMode != acquireExactly:
+	case req.IsRenewAck && asksForRecords, req.MaxRecords < 0,
+		req.ShareAcquireMode != acquireBatches && req.ShareAcquireMode != acquireExactly:
 		return nil, kerr.InvalidRequest
 	case req.ShareSessionEpoch != 0:
 		s, err = h.Shares.Resume(*req.GroupID, *req.MemberID, req.ShareSessionEpoch)

@@ -281,6 +281,7 @@ func TestShareSessionErrors(t *testing.T) {
 			{"INVALID_REQUEST", func(q *request) { q.MemberID = new(strings.Repeat("m", 37)) }},
 			{"INVALID_REQUEST", func(q *request) { q.IsRenewAck = true }},
 			{"INVALID_REQUEST", func(q *request) { q.ShareAcquireMode = 2 }},
+			{"INVALID_REQUEST", func(q *request) { q.MaxRecords = -1 }},
 			{"INVALID_REQUEST", func(q *request) {
 				q.Topics[0].Partitions[0].AcknowledgementBatches = make([]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch, 1)
 			}},

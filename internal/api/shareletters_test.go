@@ -355,3 +355,32 @@ func TestNoDeadLetterIsWrittenToItsOwnSourceOrBelowVersion2(t *testing.T) {
 		r.expectNotice(notice.DeadLettersDisabled, true)
 	})
 }
+
+func TestDeadLetterKeepsTheHeadersOfItsRecord(t *testing.T) {
+	trace := batch.Header{Key: []byte("trace"), Value: []byte("abc")}
+	earlier := batch.Header{Key: []byte("__dlq.errors.offset"), Value: []byte("77")}
+	for name, c := range map[string]struct {
+		headers []batch.Header
+		copies  string
+		want    string
+	}{
+		"copied":     {[]batch.Header{trace, earlier, trace}, "true", "k=v abc abc"},
+		"not copied": {[]batch.Header{trace}, "false", "="},
+		"too many":   {slices.Repeat([]batch.Header{{Key: []byte{}}}, 100_001), "true", "="},
+	} {
+		t.Run(name, func(t *testing.T) {
+			letterTest(t, 0, func(r *shareRig, a *shareMember) {
+				r.configure(queueCopyKey, c.copies)
+				b := batch.NewBuilder(batch.NewOptions())
+				b.Append(1000, []byte("k"), []byte("v"), c.headers)
+				write := partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksLeader}
+				if _, err := r.replica(0).AppendAsLeader(write); err != nil {
+					r.Fatal(err)
+				}
+				a.fetch(1, 0)
+				r.expectError(a.acknowledge(0, 0, share.Reject), nil)
+				r.expectLetters(1, letter(c.want, 0, 1, rejectedText))
+			})
+		})
+	}
+}

@@ -42,6 +42,8 @@ func (k *Key) groupValueRefusal(raw string) string {
 		return k.Name + " '" + v.text + "' is not a registered task assignor. Registered assignors are: [" + streamsAssignor + "]."
 	case k.Name == keyDeadLetterTopic && strings.HasPrefix(v.text, "__"):
 		return k.Name + ": DLQ topic name must not start with '__'"
+	case k.Name == keyDeadLetterTopic && v.text != "" && InvalidTopicName(v.text) != "":
+		return k.Name + ": " + InvalidTopicName(v.text)
 	case k.Name == "streams.rack.aware.assignment.tags" && f != nil && f.repeated != "":
 		return k.Name + " must not contain duplicate tag keys."
 	}

@@ -72,6 +72,8 @@ func TestValidateGroupRefusals(t *testing.T) {
 		{"streams.rack.aware.assignment.tags", "a,b", ""},
 		{"streams.rack.aware.assignment.tags", "a,a", "streams.rack.aware.assignment.tags must not contain duplicate tag keys."},
 		{"errors.deadletterqueue.topic.name", "x", ""},
+		{"errors.deadletterqueue.topic.name", "", ""},
+		{"errors.deadletterqueue.topic.name", ".", keyDeadLetterTopic + ": Topic name is invalid: '.' is not allowed"},
 		{"errors.deadletterqueue.topic.name", "__x", "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'"},
 		{"consumer.session.timeout.ms", "1", "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive."},
 	} {

@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"bytes"
+	"slices"
 	"strconv"
 
 	"weir/internal/protocol/batch"
@@ -14,9 +16,11 @@ const (
 	// recordOverhead is at least what a record takes beyond its key, value and headers, and headerOverhead the same for a header.
 	recordOverhead = 32
 	headerOverhead = 6
+	// maxHeaders bounds the memory for the headers of one record, each of which may take only two bytes in the log.
+	maxHeaders = 100_000
 )
 
-// Why a dead letter lacks the key and value that it should have.
+// Why a dead letter lacks the content that it should have.
 const (
 	causeTooLarge   = "the record exceeds max.message.bytes or another size limit of the queue"
 	causeDeleted    = "the record was deleted or compacted away"
@@ -59,7 +63,7 @@ func (s *shipment) build(letters []share.Letter, copying bool, maxBytes int) (le
 		}
 	}
 	for !copying && len(b.rest) > 0 {
-		b.add(nil, nil, batch.None)
+		b.add(content{})
 	}
 	b.raw = b.out.Build()
 	return b.letterBatch, nil
@@ -113,8 +117,12 @@ func (b *letterBuilder) copyBatch(e batch.Entry, last int64) {
 		if b.addEmptyBelow(record.Offset, causeDeleted); len(b.rest) == 0 || b.rest[0].Offset > last {
 			return
 		}
-		if b.rest[0].Offset == record.Offset {
-			b.add(record.Key, record.Value, e.Codec())
+		switch {
+		case b.rest[0].Offset != record.Offset:
+		case record.Headers.Len() > maxHeaders:
+			b.addEmptyBelow(record.Offset+1, causeTooLarge)
+		default:
+			b.add(content{record.Key, record.Value, record.Headers, e.Codec()})
 		}
 	}
 }
@@ -122,17 +130,24 @@ func (b *letterBuilder) copyBatch(e batch.Entry, last int64) {
 // addEmptyBelow adds the letters below an offset without their content.
 func (b *letterBuilder) addEmptyBelow(offset int64, cause string) {
 	for len(b.rest) > 0 && b.rest[0].Offset < offset {
-		if next := b.rest[0].Offset; b.add(nil, nil, batch.None) {
+		if next := b.rest[0].Offset; b.add(content{}) {
 			b.omit(next, cause)
 		}
 	}
 }
 
+// content is what a letter copies from its record, with the codec of that record's batch.
+type content struct {
+	key, value []byte
+	headers    batch.Headers
+	codec      batch.Codec
+}
+
 // add adds the next letter, or ends the batch if that does not fit. The first letter is always added. If it is too large,
 // it is compressed as its source was.
-func (b *letterBuilder) add(key, value []byte, source batch.Codec) bool {
-	headers := b.s.headersOf(b.rest[0])
-	size := b.out.RawLen() + recordOverhead + len(key) + len(value)
+func (b *letterBuilder) add(c content) bool {
+	headers := mergeHeaders(c.headers, b.s.headersOf(b.rest[0]))
+	size := b.out.RawLen() + recordOverhead + len(c.key) + len(c.value)
 	for _, h := range headers {
 		size += headerOverhead + len(h.Key) + len(h.Value)
 	}
@@ -142,12 +157,24 @@ func (b *letterBuilder) add(key, value []byte, source batch.Codec) bool {
 		return false
 	case size > b.maxBytes:
 		o := batch.NewOptions()
-		o.Codec = source
+		o.Codec = c.codec
 		b.out.Reset(o)
 	}
-	b.out.Append(b.now, key, value, headers)
+	b.out.Append(b.now, c.key, c.value, headers)
 	b.letters, b.rest = b.letters+1, b.rest[1:]
 	return true
+}
+
+// mergeHeaders returns a record's headers followed by its letter's. A record that was sent back from a queue loses
+// those of its earlier letter.
+func mergeHeaders(original batch.Headers, added []batch.Header) []batch.Header {
+	merged := make([]batch.Header, 0, original.Len()+len(added))
+	for h := range original.All {
+		if !slices.ContainsFunc(added, func(a batch.Header) bool { return bytes.Equal(a.Key, h.Key) }) {
+			merged = append(merged, h)
+		}
+	}
+	return append(merged, added...)
 }
 
 // headersOf returns the headers that Apache Kafka writes, in its order.
