@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -73,7 +74,8 @@ func importOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 }
 
 func move(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string, target *group.Target, topics []group.Topic) error {
-	idle, err := selectIdle(ctx, e, c, ids)
+	replaces := g.Has("group") || g.Has("all-groups")
+	idle, err := selectIdle(ctx, e, c, ids, replaces)
 	if err != nil {
 		return err
 	}
@@ -120,25 +122,43 @@ func what(e *cli.Env, g *cli.Given, ids []string) (*group.Target, []group.Topic,
 	return target, topics, err
 }
 
-// selectIdle returns the groups that can be changed: they have no members, or do not exist yet.
-func selectIdle(ctx context.Context, e *cli.Env, c *client.Client, ids []string) (idle []string, _ error) {
-	described, err := admin.CallEach(ids, func(id string) ([]group.Consumer, error) {
-		groups, err := group.DescribeConsumers(ctx, c, []string{id})
-		if errors.Is(err, kerr.GroupIDNotFound) {
-			return nil, nil
-		}
-		return groups, err
-	})
-	for i, found := range described {
-		if found != nil && found[0].Active() {
-			const format = "\nError: Assignments can only be reset if the group '%s' is inactive, " +
-				"but the current state is %s.\n"
-			e.Problemf(format, ids[i], found[0].State)
+// selectIdle returns the groups that can be changed: they have no members, or do not exist yet. replaces says that
+// offsets would be overwritten.
+func selectIdle(
+	ctx context.Context, e *cli.Env, c *client.Client, ids []string, replaces bool,
+) (idle []string, _ error) {
+	obstacles, err := admin.CallEach(ids, func(id string) (string, error) { return findObstacle(ctx, c, id, replaces) })
+	for i, obstacle := range obstacles {
+		if obstacle != "" {
+			e.Problemf("\nError: %s\n", obstacle)
 		} else {
 			idle = append(idle, ids[i])
 		}
 	}
 	return idle, err
+}
+
+// findObstacle says why a group cannot be changed, or returns "".
+func findObstacle(ctx context.Context, c *client.Client, id string, replaces bool) (string, error) {
+	found, err := group.DescribeConsumers(ctx, c, []string{id})
+	switch {
+	case err == nil && found[0].Active():
+		const format = "Assignments can only be reset if the group '%s' is inactive, but the current state is %s."
+		return fmt.Sprintf(format, id, found[0].State), nil
+	case !errors.Is(err, kerr.GroupIDNotFound):
+		return "", err
+	case !replaces:
+		return "", nil
+	}
+	// This tool would also move the offsets of a streams group's repartition topics.
+	_, err = group.DescribeStreams(ctx, c, id, false)
+	switch {
+	case err == nil:
+		return fmt.Sprintf("'%s' is a streams group; reset it with the tool for streams groups.", id), nil
+	case errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.UnsupportedVersion):
+		return "", nil
+	}
+	return "", err
 }
 
 // readScope returns a function that lists the partitions in which a group is to move.
