@@ -54,6 +54,21 @@ func TestWhoLeadsBesideABrokerWithoutKeys(t *testing.T) {
 		"a replica with keys catches up": {
 			[]string{"create t assign0=(1,2)", "isr t-0 isr=1", lack, "isr t-0 isr=(1,2)", lack}, 2, []int32{1, 2},
 		},
+		"a successor gets its keys": {
+			[]string{allLack, "create t assign0=(1,2)", allLack, "heartbeat brokers=2"}, 2, []int32{1, 2},
+		},
+		"a new controller hears the leader first": {
+			[]string{allLack, "create t assign0=(1,2)", "failover", lack, "heartbeat brokers=2"}, 2, []int32{1, 2},
+		},
+		"a new controller hears the successor first": {
+			[]string{allLack, "create t assign0=(1,2)", "failover", "heartbeat brokers=2", lack}, 2, []int32{1, 2},
+		},
+		"the move ends beside other partitions": {
+			[]string{
+				lack, "create u assign0=(2,1) assign1=(3,1)", "create t assign0=2", move, copied, "failover",
+				"heartbeat brokers=1",
+			}, 1, []int32{1},
+		},
 		"all lack keys":          {[]string{allLack, "create t assign0=(1,2)", allLack}, 1, []int32{1, 2}},
 		"a move while all do":    {[]string{allLack, "create t assign0=2", move, copied}, 1, []int32{1}},
 		"others are yet unheard": {[]string{allLack, "create t assign0=(1,2)", "failover", allLack}, 1, []int32{1, 2}},
@@ -83,6 +98,35 @@ func TestNewReplicasAvoidABrokerWithoutKeys(t *testing.T) {
 			e.do("heartbeat avoid brokers="+c.keyless, "create t partitions=30 rf="+c.factor)
 			if got := e.img.NumReplicasOn(1); got != c.replicas || isLeader(e.img, 1) != (c.keyless != "1") {
 				t.Errorf("broker 1 has %d replicas, want %d; it leads: %t", got, c.replicas, isLeader(e.img, 1))
+			}
+		})
+	}
+}
+
+func TestWillingBrokerIsReviewedOnlyWhereThatCanMatter(t *testing.T) {
+	const lack = "heartbeat brokers=1 avoid"
+	for name, c := range map[string]struct {
+		steps  []string
+		visits int
+	}{
+		"all are willing":                  {[]string{"failover"}, 0},
+		"a move":                           {[]string{"reassign t-1 to=(3,2)", "failover"}, 1},
+		"an unwilling broker has given up": {[]string{lack, "failover", lack}, 0},
+		"it leads only alone":              {[]string{"create u assign0=1", lack, "failover", lack}, 0},
+		"it awaits a successor":            {[]string{"failover", lack}, 3},
+		"it has just found one":            {[]string{"heartbeat brokers=2", lack}, 0},
+		"it has become willing":            {[]string{"failover", lack, "heartbeat brokers=1"}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newRecoveryEnv(t, "")
+			e.do("create t assign0=(1,2) assign1=(2,1) assign2=(3,2)")
+			e.do(c.steps...)
+			visits := 0
+			for range e.core.chooseReviewed(e.img, 2) {
+				visits++
+			}
+			if visits != c.visits {
+				t.Errorf("%d partitions are visited, want %d\n%s", visits, c.visits, e.out.String())
 			}
 		})
 	}

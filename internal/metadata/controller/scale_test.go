@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -18,8 +19,8 @@ func (e *env) commit(r Result) {
 	e.img = d.Apply(image.Provenance{Offset: e.offset - 1})
 }
 
-// newLargeCluster returns 100 brokers with 200,000 partitions of three replicas, and each broker's heartbeat.
-func newLargeCluster(b *testing.B) (e *env, heartbeats []*kmsg.BrokerHeartbeatRequest) {
+// newLargeCluster returns 100 brokers with topics of 1,000 partitions and three replicas, and each broker's heartbeat.
+func newLargeCluster(b *testing.B, topics int) (e *env, heartbeats []*kmsg.BrokerHeartbeatRequest) {
 	e = newEnv(30, true)
 	e.commit(e.core.Activate(e.step()))
 	for id := int32(1); id <= 100; id++ {
@@ -38,11 +39,11 @@ func newLargeCluster(b *testing.B) (e *env, heartbeats []*kmsg.BrokerHeartbeatRe
 		e.commit(e.core.Heartbeat(e.step(), heartbeat))
 		heartbeats = append(heartbeats, heartbeat)
 	}
-	for i := range 200 {
+	for i := range topics {
 		topic := kmsg.CreateTopicsRequestTopic{Topic: fmt.Sprint("t", i), NumPartitions: 1000, ReplicationFactor: 3}
 		e.commit(e.core.CreateTopics(e.step(), &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{topic}}))
 	}
-	if n := e.img.NumPartitions(); n != 200_000 {
+	if n := e.img.NumPartitions(); n != 1000*topics {
 		b.Fatalf("%d partitions", n)
 	}
 	return e, heartbeats
@@ -50,7 +51,7 @@ func newLargeCluster(b *testing.B) (e *env, heartbeats []*kmsg.BrokerHeartbeatRe
 
 // BenchmarkLargeCluster measures the controller's loop, without network and disk.
 func BenchmarkLargeCluster(b *testing.B) {
-	e, heartbeats := newLargeCluster(b)
+	e, heartbeats := newLargeCluster(b, 200)
 	b.Run("one second of heartbeats", func(b *testing.B) {
 		for b.Loop() {
 			for i := range 10 * len(heartbeats) {
@@ -81,4 +82,29 @@ func BenchmarkLargeCluster(b *testing.B) {
 		b.ReportMetric(float64(len(res.Records)), "records")
 		b.ReportMetric(float64(len(encoded)), "log-bytes")
 	})
+}
+
+// BenchmarkTakeover measures a new controller with a million partitions, until it has heard from every broker.
+func BenchmarkTakeover(b *testing.B) {
+	e, heartbeats := newLargeCluster(b, 1000)
+	takeOver := func(b *testing.B) {
+		for b.Loop() {
+			e.core = New(e.o)
+			e.commit(e.core.Activate(e.step()))
+			e.commit(e.core.Tick(e.step()))
+			for _, heartbeat := range heartbeats {
+				if res := e.core.Heartbeat(e.step(), heartbeat); res.Err != nil || len(res.Records) > 0 {
+					b.Fatalf("%d records; %v", len(res.Records), res.Err)
+				}
+			}
+		}
+	}
+	b.Run("all are willing", takeOver)
+
+	heartbeats[0].UnknownTags.Set(meaning.AvoidLeadingTag, nil)
+	e.commit(e.core.Heartbeat(e.step(), heartbeats[0]))
+	if isLeader(e.img, heartbeats[0].BrokerID) {
+		b.Fatal("the broker has not given way")
+	}
+	b.Run("one has given way", takeOver)
 }

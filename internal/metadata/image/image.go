@@ -198,6 +198,12 @@ func (i *Image) Reassigning() iter.Seq2[PartitionID, *Partition] {
 	return i.partitionsOf(setReassigning)
 }
 
+// NumReassigning counts the partitions that are being moved. O(1).
+func (i *Image) NumReassigning() int {
+	s, _ := i.placed.Get(setReassigning)
+	return s.size
+}
+
 // NumReplicasOn counts the replicas placed on a broker. O(1).
 func (i *Image) NumReplicasOn(broker int32) int {
 	s, _ := i.placed.Get(broker)
