@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"weir/internal/metadata/image"
+	"weir/internal/network"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/storage/producer"
@@ -17,6 +18,10 @@ func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (part
 	request := partition.AppendRequest{
 		Records: w.part.Records, Version: s.req.Version, Acks: s.acks, Quiet: true,
 		Guard: w.guard, Unverified: s.isUnverified, Client: s.conn.Address(),
+	}
+	// A producer with acks=0 may close its connection as soon as it has sent, and never sends a batch again.
+	if s.acks != partition.AcksNone {
+		request.Wanted = keepTimerRunning(ctx)
 	}
 	if s.acks == partition.AcksAll {
 		request.Commits = &s.commits
@@ -40,6 +45,15 @@ func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (part
 		return partition.Appended{}, err
 	}
 	return s.appendChecked(ctx, w, request)
+}
+
+// keepTimerRunning returns a context whose waits do not stop the request's timer, so that the costly check after one
+// still counts against the client's quota.
+func keepTimerRunning(ctx context.Context) context.Context {
+	if timer, ok := ctx.(*network.WorkTimer); ok {
+		return timer.Context
+	}
+	return ctx
 }
 
 // awaitLeadership holds a refused write while its leader is changing, and reports whether the replica may lead now.

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime"
 	"time"
 
 	"weir/internal/api"
@@ -20,6 +21,7 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/base/loggers"
 	"weir/internal/base/notice"
+	"weir/internal/base/pace"
 	"weir/internal/base/vfs"
 	"weir/internal/broker/authorizer"
 	"weir/internal/broker/observe"
@@ -180,6 +182,8 @@ func newBroker(o Options) *Broker {
 	b.caughtUp = make(chan struct{})
 	b.windows = window.NewBudget(network.BudgetOf(o.Static) / 2)
 	b.buffers.Readers.SetBudget(b.limits, "decompression", min(max(network.DefaultBudget()/2, 32<<20), 1<<30))
+	b.buffers.Turns = pace.NewTurns(b.clock, runtime.GOMAXPROCS(0))
+	b.buffers.MaxCheckBytes = int(limit.Heap() / 2)
 	if o.Node.MetricsListener != nil {
 		b.counters = new(observe.Counters)
 	}

@@ -33,7 +33,7 @@ func (b *Broker) runRegistry(ctx context.Context) error {
 // openSchemaChecker gives a broker without a registry a reader of its topic, which runs once a topic needs it.
 func (b *Broker) openSchemaChecker() {
 	o := checker.Options{
-		Registry: b.registry, Count: b.traffic.CountOffence, Cores: b.o.Cores, Clock: b.clock,
+		Registry: b.registry, Count: b.traffic.CountOffence, Clock: b.clock,
 		Logger: b.log(loggers.Coordinator),
 	}
 	if b.registry == nil {

@@ -101,7 +101,7 @@ func (l *Limit) AcquireOn(ctx context.Context, c clock.Clock, client string, n i
 		return nil
 	}
 	l.mu.Lock()
-	if l.grantsLocked(client, n) && (len(l.waiters) == 0 || l.holders[client] < l.holders[l.waiters[l.nextLocked()].client]) {
+	if l.admitsLocked(client, n) {
 		l.addLocked(client, n)
 		l.mu.Unlock()
 		return nil
@@ -122,6 +122,30 @@ func (l *Limit) AcquireOn(ctx context.Context, c clock.Clock, client string, n i
 	l.waiters = slices.Delete(l.waiters, i, i+1)
 	l.grantLocked()
 	return ctx.Err()
+}
+
+// AcquireNow takes n for client if Acquire would not wait. It reports nothing, because its caller will wait instead.
+func (l *Limit) AcquireNow(client string, n int64) bool {
+	if l == nil {
+		return true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	isAdmitted := l.admitsLocked(client, n)
+	if isAdmitted {
+		l.addLocked(client, n)
+	}
+	return isAdmitted
+}
+
+// IsAwaited reports whether a call of Acquire is waiting.
+func (l *Limit) IsAwaited() bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.waiters) > 0
 }
 
 // Add counts n for client even beyond the maximum, as for state that is loaded or replicated. A negative n releases.
@@ -279,6 +303,12 @@ func (l *Limit) grantsLocked(client string, n int64) bool {
 		n += l.spec.Max / 4
 	}
 	return l.used == 0 || l.fitsLocked(n)
+}
+
+// admitsLocked reports whether a client that arrives now gets n without waiting.
+func (l *Limit) admitsLocked(client string, n int64) bool {
+	return l.grantsLocked(client, n) &&
+		(len(l.waiters) == 0 || l.holders[client] < l.holders[l.waiters[l.nextLocked()].client])
 }
 
 // nextLocked returns the index of the waiter whose turn it is. There must be one.

@@ -3,6 +3,7 @@ package batch
 import (
 	"sync"
 
+	"weir/internal/base/pace"
 	"weir/internal/protocol/batch/compress"
 )
 
@@ -27,8 +28,9 @@ func ParseCodec(name string) (Codec, bool) { return compress.ParseCodec(name) }
 // Buffers holds (de)compressor state and scratch memory for one user at a time: one goroutine, and one
 // iteration or call. The zero value works. Reusing it is what makes checking a batch free of allocations.
 type Buffers struct {
-	win window
-	rec Record
+	win  window
+	rec  Record
+	turn pace.Turn
 	// schemaHeaders are those of the record that an Inspector sees, and heads the parts of a skimmed one.
 	schemaHeaders SchemaHeaders
 	heads         *heads
@@ -43,15 +45,19 @@ type Buffers struct {
 
 // Pool lends Buffers. The zero value works; it is safe for concurrent use.
 //
-// A record that has to be held whole may inflate to MaxRecord out of a few bytes. Of all Buffers of a pool only one at a
-// time holds a record beyond keepWindow; others that come to one wait. So a goroutine must not use a second Buffers of the
-// pool while it iterates with one. A nil Pool lends new Buffers without any limit.
+// A record that has to be held whole may inflate to MaxRecord out of a few bytes. Its memory comes from the budget of
+// Readers too, so a goroutine must not use a second Buffers of the pool while it iterates with one. A nil Pool lends
+// new Buffers without any limit.
 type Pool struct {
 	// Readers bounds the memory of decompression, once it has a budget.
 	Readers compress.Pool
+	// Turns paces the checks of produced batches. It may be nil.
+	Turns *pace.Turns
+	// MaxCheckBytes is the most memory that the check of one produced record may take. 0 is no limit.
+	MaxCheckBytes int
 
-	p     sync.Pool
-	large sync.Mutex
+	p      sync.Pool
+	spares spares
 }
 
 // Get is GetFor the node's own work.
@@ -75,9 +81,6 @@ func (p *Pool) Put(b *Buffers) {
 	if p == nil {
 		return
 	}
-	if len(b.win.buf) > windowLen { // any number of Buffers may be waiting for a Reader
-		b.win.buf = nil
-	}
 	b.chosen, b.schemaHeaders = selection{}, SchemaHeaders{}
 	p.p.Put(b)
 }
@@ -89,5 +92,6 @@ func (b *Buffers) builder(o Options) *Builder {
 	} else {
 		b.out.Reset(o)
 	}
+	b.out.pacer = b.win.pacer
 	return b.out
 }

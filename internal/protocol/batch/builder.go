@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"weir/internal/base/pace"
 	"weir/internal/protocol/batch/compress"
 )
 
@@ -43,7 +44,12 @@ type Builder struct {
 	max     int64
 	maxAt   int32 // offset delta of the first record with max
 	raw     int   // bytes of records before compression
+
+	pacer *pace.Pacer // may be nil
 }
+
+// compressionWeight is how many times more work it is to compress bytes than to inflate them.
+const compressionWeight = 4
 
 // NewBuilder starts a batch.
 func NewBuilder(o Options) *Builder {
@@ -136,6 +142,7 @@ func (b *Builder) write(p []byte) {
 		panic(fmt.Sprintf("BUG: batch builder: writing to memory: %v", err))
 	}
 	b.raw += len(p)
+	b.pacer.Spend(compressionWeight * len(p) / pace.BytesPerStep)
 }
 
 // Len is the length of the batch in bytes so far. With compression it may lag behind what was appended.

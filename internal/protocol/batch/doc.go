@@ -29,9 +29,11 @@
 // Files by subject: batch.go the v2 view; record.go and stamps.go its records; builder.go;
 // validate.go what a leader checks on produce;
 // entry.go one view over all three magics, for logs that hold old entries; message.go magic 0 and 1; upconvert.go and
-// downconvert.go for old clients; filter.go and selection.go what compaction leaves; buffers.go pooled scratch memory. Package
+// downconvert.go for old clients; filter.go and selection.go what compaction leaves; buffers.go pooled scratch memory;
+// window.go the reading of compressed records, loan.go its memory, and whole.go what a check waits for. Package
 // compress has the codecs.
 //
-// All input is foreign: nothing panics on it, and nothing is allocated by a length that was not first compared with bytes that
-// are really there. Compressed data is read as a stream, so that a small batch that inflates hugely costs no memory.
+// All input is foreign: nothing panics on it, and nothing is allocated by a length before its bytes, or the first
+// MiB of them, are really there.
+// Compressed data is read as a stream, so that a small batch that inflates hugely costs no memory.
 package batch

@@ -49,9 +49,10 @@ type InvalidRecordError struct {
 var (
 	ErrRecordTooLarge = errors.New("a record exceeds max.decompressed.message.bytes")
 	ErrMissingKey     = errors.New("a record for a compacted topic has no key")
+	ErrNoMemory       = errors.New("a record's check needs more memory than the node has for it")
 )
 
-// Unwrap returns ErrRecordTooLarge, ErrMissingKey or nil.
+// Unwrap returns one of these causes, or nil.
 func (e *InvalidRecordError) Unwrap() error { return e.cause }
 
 func (e *InvalidRecordError) Error() string { return e.Message }

@@ -1,6 +1,10 @@
 package batch
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"weir/internal/base/pace"
+)
 
 // The headers that may hold the id of a schema, in place of a prefix of the key or value.
 const (
@@ -40,6 +44,12 @@ type Inspector interface {
 	PassingIDs() *PassingIDs
 	// NeedsWhole reports whether large compressed records must be held in memory. If not, they are cut short.
 	NeedsWhole() bool
+	// SetPacer is called before the first record, if whole ones are needed.
+	SetPacer(*pace.Pacer)
+	// MemoryFor returns the most bytes that Inspect will hold for a whole record. It is not asked about small ones.
+	MemoryFor(key, value []byte, headers *SchemaHeaders) int
+	// Reject takes the place of Inspect for a record that cannot be checked within the node's memory.
+	Reject(index int32, reason string)
 	// Doubt is called after the last record. Its error ends the validation, and leaves the batch as it was.
 	Doubt() error
 	// Refusal returns the error for a batch that must not be stored. The validation leaves that to the log, which

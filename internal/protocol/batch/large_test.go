@@ -6,8 +6,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -91,39 +89,9 @@ func TestLargeRecordCostsNoMemory(t *testing.T) {
 			if to == None && (!errors.As(err, &bad) || bad.Code != kerr.MessageTooLarge.Code) || to != None && err != nil {
 				t.Errorf("%v to %v: %v", from, to, err)
 			}
-			if mib := (after.TotalAlloc - before.TotalAlloc) >> 20; mib > 64 {
-				t.Errorf("%v to %v: %d MiB were allocated", from, to, mib)
+			if used := (after.TotalAlloc - before.TotalAlloc) / mib; used > 64 {
+				t.Errorf("%v to %v: %d MiB were allocated", from, to, used)
 			}
 		}
-	}
-}
-
-// Of all Buffers of a pool one at a time holds a large record; the others wait for it.
-func TestOneLargeRecordAtATime(t *testing.T) {
-	o := NewOptions()
-	o.Codec = Gzip
-	in := NewBuilder(o)
-	in.Append(1, nil, make([]byte, 4<<20), nil)
-	b := in.Build()
-	var pool Pool
-	var holding, most atomic.Int32
-	var all sync.WaitGroup
-	for range 4 {
-		all.Go(func() {
-			buf := pool.Get()
-			defer pool.Put(buf)
-			for _, err := range b.Records(buf) {
-				if err != nil {
-					t.Error(err)
-				}
-				most.Store(max(most.Load(), holding.Add(1)))
-				runtime.Gosched()
-				holding.Add(-1)
-			}
-		})
-	}
-	all.Wait()
-	if most.Load() != 1 {
-		t.Fatalf("%d at a time", most.Load())
 	}
 }

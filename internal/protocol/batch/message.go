@@ -253,7 +253,7 @@ func (in *inner) start(value []byte) error {
 // head reads offset and size of the next message, or finds the end.
 func (in *inner) head() (offset int64, head []byte, err error) {
 	if in.win.r == in.win.w {
-		switch err := in.win.fill(0); {
+		switch err := in.win.fill(); {
 		case errors.Is(err, io.EOF):
 			in.ended = true
 			return 0, nil, nil
@@ -278,6 +278,9 @@ func (in *inner) head() (offset int64, head []byte, err error) {
 
 // next returns the next message, nil at the end. It lives until the next call.
 func (in *inner) next() (Message, error) {
+	if err := in.win.giveWay(); err != nil {
+		return nil, err
+	}
 	_, _, err := in.head()
 	if err != nil || in.ended {
 		return nil, err
@@ -293,6 +296,12 @@ func (in *inner) next() (Message, error) {
 		return nil, invalid("Compressed message magic %d does not match wrapper magic %d", m.Magic(), in.wrapper.Magic())
 	case m.Codec() != None:
 		return nil, invalid("Inner messages must not be compressed")
+	case !in.win.mayNeedMemory(len(m)):
+		return m, nil
 	}
-	return m, nil
+	key, value, err := m.fields()
+	if err != nil {
+		return nil, err
+	}
+	return in.win.retake(len(m), in.win.inspector.MemoryFor(key, value, nil))
 }

@@ -31,6 +31,10 @@ func UpConvert(messageSet []byte, p *Policy, buf *Buffers) (Checked, error) {
 	if b, ok := first.Batch(); ok {
 		return Validate(b, p, buf)
 	}
+	if err := buf.beginCheck(p); err != nil {
+		return Checked{}, err
+	}
+	defer buf.endCheck()
 	v := newValidator(p, first.TimestampType(), source)
 	out := buf.builder(v.options())
 	for len(messageSet) > 0 {
@@ -87,7 +91,11 @@ func (v *validator) message(m Message, out *Builder, buf *Buffers) error {
 		if err != nil {
 			return err
 		}
-		return v.rewrite(out, &Record{Offset: m.Offset(), Timestamp: m.Timestamp(), Key: key, Value: value})
+		r := Record{Offset: m.Offset(), Timestamp: m.Timestamp(), Key: key, Value: value}
+		if err := v.inspectPlain(buf, &r); err != nil {
+			return err
+		}
+		return v.rewrite(out, &r)
 	}
 	var failed error
 	m.deep(buf, true, func(inner Message, r Record, err error) bool {
@@ -95,6 +103,7 @@ func (v *validator) message(m Message, out *Builder, buf *Buffers) error {
 			err = v.checkSize(len(inner) - OverheadLen)
 		}
 		if err == nil {
+			v.inspectWhole(&r)
 			err = v.rewrite(out, &r)
 		}
 		failed = err

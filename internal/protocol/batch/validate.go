@@ -1,6 +1,8 @@
 package batch
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -36,6 +38,8 @@ type Policy struct {
 	// MaxDecompressed is max.decompressed.message.bytes: it limits each record that a client sends compressed. 0 or less: no limit.
 	MaxDecompressed int32
 	Inspector       Inspector // may be nil
+	// Wanted ends a long wait for the topic's turn, once nobody needs the result. It may be nil.
+	Wanted context.Context
 }
 
 // Target is compression.type: the zero value is "producer" (keep what came), else recompress to Codec.
@@ -65,8 +69,8 @@ const maxRecordErrors = 1000
 // topic demands another codec. Base offset and leader epoch remain to be patched by the append. Nothing is allocated for an
 // accepted batch that is not recompressed, given a used buf (nil works too).
 //
-// Errors: *InvalidRecordError with answer code and record errors; *CorruptError (CORRUPT_MESSAGE). b's header may then have
-// been left as it was or not: it must not be appended.
+// Errors: *InvalidRecordError with answer code and record errors; *CorruptError (CORRUPT_MESSAGE); that of p.Wanted.
+// b's header may then have been left as it was or not: it must not be appended.
 func Validate(b Batch, p *Policy, buf *Buffers) (Checked, error) {
 	if buf == nil {
 		buf = new(Buffers)
@@ -78,6 +82,13 @@ func Validate(b Batch, p *Policy, buf *Buffers) (Checked, error) {
 	v.b, v.headers = b, &buf.schemaHeaders
 	// As in Kafka, control records are not compressed when they come uncompressed.
 	keep := v.target == b.Codec() || b.Codec() == None && b.IsControl()
+	// Otherwise the check costs little more than receiving the batch.
+	if b.Codec() != None || !keep || p.needsWhole() {
+		if err := buf.beginCheck(p); err != nil {
+			return Checked{}, err
+		}
+		defer buf.endCheck()
+	}
 	if !keep {
 		return v.recompress(buf)
 	}
@@ -198,7 +209,10 @@ func (v *validator) plain(buf *Buffers) error {
 		}
 		rest = next
 		v.b.place(&buf.rec)
-		v.checkWhole(&buf.rec)
+		if err := v.inspectPlain(buf, &buf.rec); err != nil {
+			return err
+		}
+		v.check(&buf.rec, len(buf.rec.Key), len(buf.rec.Value))
 	}
 	if len(rest) > 0 {
 		return errRemaining()
@@ -210,11 +224,9 @@ func (v *validator) plain(buf *Buffers) error {
 // into the window passes through it in pieces, so that none is held whole, however much a few bytes inflate to.
 func (v *validator) compressed(buf *Buffers, out *Builder) error {
 	win := &buf.win
-	defer win.release()
-	if err := win.reset(v.b.Codec(), v.b.RecordBytes(), false); err != nil {
+	if err := win.open(source{codec: v.b.Codec(), data: v.b.RecordBytes(), isStrict: true}, share{}); err != nil {
 		return errInflate(err)
 	}
-	win.src.Strict()
 	for {
 		if out == nil {
 			win.r += v.passOrdinary(win.buf[win.r:win.w])
@@ -222,43 +234,11 @@ func (v *validator) compressed(buf *Buffers, out *Builder) error {
 		if v.index >= v.b.Count() {
 			break
 		}
-		size, err := win.recordLen()
-		if err == nil {
-			err = v.checkSize(size)
-		}
-		if err != nil {
+		buf.forgetRecord()
+		if err := win.giveWay(); err != nil {
 			return err
 		}
-		var keyLen, valueLen int
-		isWhole := size <= windowLen || v.p.Inspector != nil && v.p.Inspector.NeedsWhole()
-		if isWhole {
-			var body []byte
-			if body, err = win.take(size); err == nil {
-				err = buf.parse(body)
-			}
-		} else {
-			keyLen, valueLen, err = buf.skim(size, v.copier(out))
-		}
-		if err == errGrown {
-			err = v.p.grown(out.Len())
-		}
-		if err != nil {
-			return err
-		}
-		v.b.place(&buf.rec)
-		if buf.rec.OffsetDelta != v.index {
-			v.misplaced = true
-		}
-		switch {
-		case !isWhole:
-			v.inspect(&buf.rec, &buf.schemaHeaders)
-			v.check(&buf.rec, keyLen, valueLen)
-		case out != nil:
-			err = v.rewrite(out, &buf.rec)
-		default:
-			v.checkWhole(&buf.rec)
-		}
-		if err != nil {
+		if err := v.checkCompressedRecord(buf, out); err != nil {
 			return err
 		}
 	}
@@ -274,6 +254,62 @@ func (v *validator) compressed(buf *Buffers, out *Builder) error {
 	return nil
 }
 
+// checkCompressedRecord checks the next record of the window, and writes it to out unless that is nil.
+func (v *validator) checkCompressedRecord(buf *Buffers, out *Builder) error {
+	size, err := buf.win.recordLen()
+	if err == nil {
+		err = v.checkSize(size)
+	}
+	if err != nil {
+		return err
+	}
+	if size > windowLen && !v.p.needsWhole() {
+		return v.checkSkimmed(buf, size, out, v.p.Inspector)
+	}
+	err = buf.readWhole(size)
+	if errors.Is(err, ErrNoMemory) {
+		v.p.Inspector.Reject(v.index, err.Error())
+		return v.checkSkimmed(buf, size, out, nil)
+	}
+	if err != nil {
+		return err
+	}
+	r := &buf.rec
+	v.place(r)
+	v.inspectWhole(r)
+	if out != nil {
+		return v.rewrite(out, r)
+	}
+	v.check(r, len(r.Key), len(r.Value))
+	return nil
+}
+
+// checkSkimmed checks a record as it passes through the window, and shows its beginnings to in unless that is nil.
+func (v *validator) checkSkimmed(buf *Buffers, size int, out *Builder, in Inspector) error {
+	keyLen, valueLen, err := buf.skim(size, v.copier(out))
+	if err == errGrown {
+		err = v.p.grown(out.Len())
+	}
+	if err != nil {
+		return err
+	}
+	r := &buf.rec
+	v.place(r)
+	if in != nil {
+		in.Inspect(v.index, r.Key, r.Value, &buf.schemaHeaders)
+	}
+	v.check(r, keyLen, valueLen)
+	return nil
+}
+
+// place gives a compressed record its offset and timestamp, and notes if that is not its position.
+func (v *validator) place(r *Record) {
+	v.b.place(r)
+	if r.OffsetDelta != v.index {
+		v.misplaced = true
+	}
+}
+
 // checkSize applies max.decompressed.message.bytes to the length of a record.
 func (v *validator) checkSize(size int) error {
 	if size <= v.maxRecord {
@@ -283,20 +319,6 @@ func (v *validator) checkSize(size int) error {
 		"in topic partition %s", size, v.maxRecord, v.p.where())
 	err.cause = ErrRecordTooLarge
 	return err
-}
-
-// checkWhole inspects and checks a record that is held in memory.
-func (v *validator) checkWhole(r *Record) {
-	if v.p.Inspector != nil {
-		v.inspect(r, v.headers.read(r.Headers))
-	}
-	v.check(r, len(r.Key), len(r.Value))
-}
-
-func (v *validator) inspect(r *Record, headers *SchemaHeaders) {
-	if v.p.Inspector != nil {
-		v.p.Inspector.Inspect(v.index, r.Key, r.Value, headers)
-	}
 }
 
 // check applies the topic's rules to one record.
@@ -382,6 +404,9 @@ func (v *validator) recompress(buf *Buffers) (Checked, error) {
 	}
 	for r, err := range v.b.Records(buf) {
 		if err == nil {
+			err = v.inspectPlain(buf, &r)
+		}
+		if err == nil {
 			err = v.rewrite(out, &r)
 		}
 		if err != nil {
@@ -391,9 +416,9 @@ func (v *validator) recompress(buf *Buffers) (Checked, error) {
 	return v.finish(out)
 }
 
-// rewrite checks one record and adds it to the new batch, unless the batch is refused anyway.
+// rewrite checks one inspected record and adds it to the new batch, unless the batch is refused anyway.
 func (v *validator) rewrite(out *Builder, r *Record) error {
-	v.checkWhole(r)
+	v.check(r, len(r.Key), len(r.Value))
 	if v.badTotal > 0 {
 		return nil
 	}

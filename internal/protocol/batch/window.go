@@ -4,46 +4,77 @@ import (
 	"errors"
 	"io"
 
+	"weir/internal/base/pace"
 	"weir/internal/protocol/batch/compress"
 )
 
 const (
 	// windowLen is how much inflated data is looked at at once.
 	windowLen = 64 << 10
-	// keepWindow is how large a window may stay in a pool after a large record.
+	// keepWindow is how large a buffer may stay with Buffers that have no pool.
 	keepWindow = 1 << 20
 )
 
-// window reads compressed records as a stream through a small buffer, which grows only as the bytes of one record really arrive.
+// window reads compressed records as a stream through a small buffer. loan.go has the memory for larger records.
 type window struct {
-	src  *compress.Reader // between reset and release
-	buf  []byte
-	r, w int // buf[r:w] is unread
+	src    *compress.Reader // between reset and release
+	source source
+	read   int // bytes that src has yielded
+	buf    []byte
+	r, w   int // buf[r:w] is unread
 
 	pool   *Pool            // nil: no limit
 	client string           // for whom the pool is charged
 	own    *compress.Reader // used without a pool
-	held   bool             // pool.large, while buf is larger than keepWindow
+	share  share            // what the pool has lent with src
+	large  *[]byte          // buf, if it may become a spare of the pool
+
+	// These are set only while a produced batch is checked.
+	pacer     *pace.Pacer
+	inspector Inspector // nil unless it needs whole records
+	openedAt  int       // the pacer's steps when src was ready
 }
 
-func (win *window) reset(c Codec, src []byte, brokenLz4 bool) (err error) {
+// source is what a window reads.
+type source struct {
+	codec     Codec
+	data      []byte
+	brokenLz4 bool
+	isStrict  bool // see compress.Reader.Strict
+}
+
+func (win *window) reset(c Codec, src []byte, brokenLz4 bool) error {
+	return win.open(source{codec: c, data: src, brokenLz4: brokenLz4}, share{})
+}
+
+// open starts at the beginning of a source. It may wait for memory.
+func (win *window) open(from source, s share) (err error) {
 	if win.pool != nil {
-		win.src, err = win.pool.Readers.Open(win.client, c, src, brokenLz4)
+		win.src, err = win.pool.Readers.OpenWith(win.client, from.codec, from.data, from.brokenLz4, s.total())
 	} else {
 		if win.own == nil {
 			win.own = new(compress.Reader)
 		}
-		win.src, err = win.own, win.own.Reset(c, src, brokenLz4)
+		win.src, err = win.own, win.own.Reset(from.codec, from.data, from.brokenLz4)
+	}
+	if err != nil {
+		return err
+	}
+	if from.isStrict {
+		win.src.Strict()
 	}
 	if win.buf == nil {
 		win.buf = make([]byte, windowLen)
 	}
-	win.r, win.w = 0, 0
-	return err
+	win.source, win.share, win.openedAt = from, s, win.pacer.Spent()
+	return nil
 }
 
 // release lets go of the source and of a buffer that is too large to keep.
 func (win *window) release() {
+	if len(win.buf) > keepWindow || win.pool != nil && len(win.buf) > windowLen {
+		win.dropBuffer()
+	}
 	switch {
 	case win.src == nil:
 	case win.pool != nil:
@@ -51,36 +82,25 @@ func (win *window) release() {
 	default:
 		win.src.Release()
 	}
-	win.src = nil
-	if len(win.buf) > keepWindow {
-		win.buf = nil
-	}
-	if win.held {
-		win.held = false
-		win.pool.large.Unlock()
-	}
+	win.src, win.source, win.share = nil, source{}, share{}
+	win.read, win.r, win.w = 0, 0, 0
 }
 
-// fill reads more bytes behind the unread ones, of which want are wanted. io.EOF: there are none.
-func (win *window) fill(want int) error {
+// fill reads more bytes behind the unread ones. io.EOF: there are none.
+func (win *window) fill() error {
 	if win.r > 0 {
 		win.w = copy(win.buf, win.buf[win.r:win.w])
 		win.r = 0
 	}
 	if win.w == len(win.buf) {
-		size := min(2*len(win.buf), max(want, len(win.buf)+windowLen))
-		if size > keepWindow && win.pool != nil && !win.held {
-			win.pool.large.Lock()
-			win.held = true
-		}
-		bigger := make([]byte, size)
-		copy(bigger, win.buf)
-		win.buf = bigger
+		win.grow()
 	}
 	for range 100 {
-		n, err := win.src.Read(win.buf[win.w:])
+		n, err := win.src.Read(win.buf[win.w:min(win.w+windowLen, len(win.buf))])
 		win.w += n
+		win.read += n
 		if n > 0 {
+			win.pacer.Spend(n / pace.BytesPerStep)
 			return nil
 		}
 		if err != nil {
@@ -90,10 +110,10 @@ func (win *window) fill(want int) error {
 	return io.ErrNoProgress
 }
 
-// need makes at least n unread bytes available.
+// need makes at least n unread bytes available. More than windowLen must have been reserved.
 func (win *window) need(n int) error {
 	for win.w-win.r < n {
-		if err := win.fill(n); err != nil {
+		if err := win.fill(); err != nil {
 			return streamErr(err)
 		}
 	}
@@ -102,6 +122,11 @@ func (win *window) need(n int) error {
 
 // take returns the next n bytes; they live until the next call.
 func (win *window) take(n int) ([]byte, error) {
+	if n > windowLen {
+		if err := win.reserve(n, 0); err != nil {
+			return nil, err
+		}
+	}
 	if err := win.need(n); err != nil {
 		return nil, err
 	}
@@ -122,7 +147,7 @@ func (win *window) skip(n int, to copier) error {
 			return nil
 		}
 		win.r, win.w = 0, 0
-		if err := win.fill(0); err != nil {
+		if err := win.fill(); err != nil {
 			return streamErr(err)
 		}
 	}
@@ -139,7 +164,7 @@ func (win *window) varint(most int) (int64, int, error) {
 			win.r += n
 			return v, n, nil
 		}
-		if err := win.fill(0); err != nil {
+		if err := win.fill(); err != nil {
 			return 0, 0, streamErr(err)
 		}
 	}
@@ -165,7 +190,7 @@ func (win *window) ensureEnd() error {
 	if win.r < win.w {
 		return errRemaining()
 	}
-	switch err := win.fill(0); {
+	switch err := win.fill(); {
 	case err == nil:
 		return errRemaining()
 	case errors.Is(err, io.EOF):

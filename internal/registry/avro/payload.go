@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"weir/internal/base/pace"
 	"weir/internal/registry/schema"
 )
 
@@ -57,7 +58,7 @@ type payloadChecker struct {
 	data                       []byte
 	at                         int
 	valuesLeft, emptyItemsLeft int64
-	pacer                      *schema.Pacer
+	pacer                      *pace.Pacer
 }
 
 func (c *payloadChecker) checkValue(t *Type, depth int) error {

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/registry"
 	"weir/internal/registry/anyformat"
+	"weir/internal/registry/jsonschema"
 	"weir/internal/registry/require"
 	"weir/internal/registry/schema"
 )
@@ -15,9 +16,8 @@ const (
 	// maxCachedBytes bounds the texts of the parsed schemas, each with its references and with entryBytes.
 	maxCachedBytes, entryBytes = 8 << 20, 1 << 10
 
-	// JSON is decoded to be checked, which takes time and several times its size in memory. Values above smallJSON may
-	// use only half of the cores, and those above largeJSON only one.
-	smallJSON, largeJSON, maxJSON = 64 << 10, 1 << 20, 16 << 20
+	// maxJSON is lower than the limit of other formats, because JSON is decoded to be checked.
+	maxJSON = 16 << 20
 )
 
 // cache holds parsed schemas. Versions are immutable, so an entry never becomes wrong.
@@ -28,9 +28,7 @@ type cache struct {
 	entries map[*registry.Version]*entry
 	bytes   int
 
-	parsing   chan struct{} // has an element for each schema that is being parsed
-	jsonTurns chan struct{} // likewise for JSON values
-	largeTurn sync.Mutex
+	parsing chan struct{} // has an element for each schema that is being parsed
 }
 
 type entry struct {
@@ -38,12 +36,9 @@ type entry struct {
 	parse func() *require.Schema // runs once
 }
 
-func newCache(cores int, logger *slog.Logger) *cache {
+func newCache(logger *slog.Logger) *cache {
 	const maxParsing = 2
-	return &cache{
-		logger: logger, entries: map[*registry.Version]*entry{},
-		parsing: make(chan struct{}, maxParsing), jsonTurns: make(chan struct{}, max(cores/2, 1)),
-	}
+	return &cache{logger: logger, entries: map[*registry.Version]*entry{}, parsing: make(chan struct{}, maxParsing)}
 }
 
 // load is a require.Loader.
@@ -99,23 +94,22 @@ func (c *cache) parse(v *registry.Version, source schema.Source) *require.Schema
 	case v.DisguisesPayload():
 		s.Validate = nil
 	case v.Format() == schema.JSON:
-		s.Validate = func(p schema.Payload) error { return c.validateJSON(parsed, p) }
+		s.Validate = func(p schema.Payload) error { return validateJSON(parsed, p) }
+		s.MemoryFor = estimateJSONMemory
 	}
 	return s
 }
 
-// validateJSON holds its turns only while it computes, so that nothing that they wait for can wait for them.
-func (c *cache) validateJSON(s schema.Schema, p schema.Payload) error {
+func validateJSON(s schema.Schema, p schema.Payload) error {
 	if len(p.Data) > maxJSON {
 		return fmt.Errorf("%w: JSON of more than %d MiB cannot be checked", schema.ErrLimit, maxJSON>>20)
 	}
-	if len(p.Data) > largeJSON {
-		c.largeTurn.Lock()
-		defer c.largeTurn.Unlock()
-	}
-	if len(p.Data) > smallJSON {
-		c.jsonTurns <- struct{}{}
-		defer func() { <-c.jsonTurns }()
-	}
 	return s.Validate(p)
+}
+
+func estimateJSONMemory(data []byte) int {
+	if len(data) > maxJSON { // it is refused unread
+		return 0
+	}
+	return jsonschema.EstimateMemory(data)
 }

@@ -38,7 +38,6 @@ type Options struct {
 	// Follow, if set, runs Registry from the first check on.
 	Follow func(context.Context)
 	Count  func(traffic.Offence)
-	Cores  int
 	Clock  clock.Clock
 	Logger *slog.Logger
 }
@@ -67,7 +66,7 @@ type suspect struct {
 // New returns a checker, which needs Run.
 func New(o Options) *Checker {
 	c := &Checker{
-		o: o, load: newCache(o.Cores, o.Logger).load, needed: make(chan struct{}), hasSuspects: make(chan struct{}, 1),
+		o: o, load: newCache(o.Logger).load, needed: make(chan struct{}), hasSuspects: make(chan struct{}, 1),
 	}
 	c.markNeeded = sync.OnceFunc(func() { close(c.needed) })
 	return c
@@ -98,11 +97,7 @@ func (c *Checker) Begin(rule require.Rule, confirmed *registry.State) *require.I
 		c.markNeeded()
 		state = &c.nothing
 	}
-	in := require.Begin(rule, state, confirmed != nil, c.load)
-	if rule.Full {
-		in.Pacer = newPacer(c.o.Clock, yieldCore)
-	}
-	return in
+	return require.Begin(rule, state, confirmed != nil, c.load)
 }
 
 // Confirm returns a state with all that was registered before the call.

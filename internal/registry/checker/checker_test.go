@@ -164,7 +164,7 @@ func TestCacheIsBounded(t *testing.T) {
 	for i := range 20 {
 		texts = append(texts, fmt.Sprintf(`{"type":"int","doc":"%d%s"}`, i, strings.Repeat(" ", schema.MaxBytes/2)))
 	}
-	state, c := stateOf(t, schema.Avro, texts...), newCache(1, slog.New(slog.DiscardHandler))
+	state, c := stateOf(t, schema.Avro, texts...), newCache(slog.New(slog.DiscardHandler))
 	for v := range state.WithPrefix(registry.Subject{}) {
 		parsed := c.load(state, v)
 		if parsed.Validate == nil || c.load(state, v) != parsed || c.bytes > maxCachedBytes {
@@ -176,28 +176,23 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
-func TestLargeJSONTakesTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		state, c := stateOf(t, schema.JSON, `{"type":"string"}`), newCache(2, slog.New(slog.DiscardHandler))
-		validate := func(size int) error {
-			parsed := c.load(state, state.VersionWithID(registry.Subject{Name: "t-value"}, 1))
-			return parsed.Validate(schema.Payload{Data: []byte(`"` + strings.Repeat("x", size-2) + `"`)})
+func TestOnlyJSONWithinItsLimitNeedsMemory(t *testing.T) {
+	load := func(format schema.Type) *require.Schema {
+		state := stateOf(t, format, `{"type":"string"}`)
+		version := state.VersionWithID(registry.Subject{Name: "t-value"}, 1)
+		return newCache(slog.New(slog.DiscardHandler)).load(state, version)
+	}
+	if load(schema.Avro).MemoryFor != nil {
+		t.Error("Avro asks for memory")
+	}
+	parsed := load(schema.JSON)
+	for size, want := range map[int]error{maxJSON: nil, maxJSON + 1: schema.ErrLimit} {
+		data := []byte(`"` + strings.Repeat("x", size-2) + `"`)
+		err, memory := parsed.Validate(schema.Payload{Data: data}), parsed.MemoryFor(data)
+		if !errors.Is(err, want) || (memory > size) != (want == nil) {
+			t.Errorf("%d bytes: got %v, and %d bytes of memory", size, err, memory)
 		}
-		c.jsonTurns <- struct{}{} // a neighbour's value is being checked
-		large := make(chan error, 1)
-		go func() { large <- validate(smallJSON + 1) }()
-		synctest.Wait()
-		if err := validate(smallJSON); err != nil || len(large) > 0 {
-			t.Errorf("got %v for a small value, and %d results for a large one", err, len(large))
-		}
-		<-c.jsonTurns
-		if err := <-large; err != nil {
-			t.Error(err)
-		}
-		if err := validate(maxJSON + 1); !errors.Is(err, schema.ErrLimit) {
-			t.Errorf("got %v", err)
-		}
-	})
+	}
 }
 
 func TestRulesThatDisguiseThePayload(t *testing.T) {
@@ -217,7 +212,7 @@ func TestRulesThatDisguiseThePayload(t *testing.T) {
 		v := &registry.Version{Definition: registry.Definition{
 			Type: c.format, Text: `{"type":"boolean"}`, RuleSet: []byte(c.rules),
 		}}
-		parsed := newCache(1, slog.New(slog.DiscardHandler)).load(new(registry.State), v)
+		parsed := newCache(slog.New(slog.DiscardHandler)).load(new(registry.State), v)
 		if (parsed.Validate != nil) != c.isChecked {
 			t.Errorf("%s with %s: the bytes are checked: %t", c.format, c.rules, !c.isChecked)
 		}

@@ -4,38 +4,11 @@ import (
 	"encoding/binary"
 	"strings"
 	"testing"
-	"time"
 
-	"weir/internal/base/clock"
+	"weir/internal/base/pace"
 	"weir/internal/registry/anyformat"
 	"weir/internal/registry/schema"
 )
-
-func TestLongCheckGivesWayWithoutStarving(t *testing.T) {
-	const step = 50 * time.Microsecond
-	for _, wait := range []time.Duration{0, 3 * time.Millisecond} {
-		now, yields := clock.NewManual(time.Unix(1e9, 0)), 0
-		pacer := newPacer(now, func() {
-			yields++
-			now.Advance(wait)
-		})
-		work := func(d time.Duration) {
-			for range d / step {
-				now.Advance(step)
-				pacer.Pause()
-			}
-		}
-		work(undisturbedTime)
-		if yields != 0 {
-			t.Errorf("a short check has given way %d times", yields)
-		}
-		const long = 30 * time.Millisecond
-		work(long)
-		if want := int(long / max(wait, step)); yields != want {
-			t.Errorf("with waits of %v, a long check has given way %d times, want %d", wait, yields, want)
-		}
-	}
-}
 
 func TestEveryFormatPausesInALongRecord(t *testing.T) {
 	const values = 100_000
@@ -67,7 +40,7 @@ func TestEveryFormatPausesInALongRecord(t *testing.T) {
 			t.Fatal(err)
 		}
 		pauses := 0
-		err = parsed.Validate(schema.Payload{Data: []byte(c.data), Pacer: &schema.Pacer{Pause: func() { pauses++ }}})
+		err = parsed.Validate(schema.Payload{Data: []byte(c.data), Pacer: &pace.Pacer{Pause: func() { pauses++ }}})
 		if err != nil || pauses < c.pauses {
 			t.Errorf("%s: %d pauses, want %d; %v", c.text, pauses, c.pauses, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"weir/internal/base/pace"
 	"weir/internal/registry/schema"
 )
 
@@ -29,7 +30,8 @@ type document struct {
 	text         string
 	tokens       []token
 	dropsRepeats bool // see parseRecord
-	pacer        *schema.Pacer
+	pacer        *pace.Pacer
+	hashBeyond   int // see shorten; 0 is never
 }
 
 type token struct {
@@ -40,7 +42,7 @@ type token struct {
 
 // parseRecord also accepts a name that an object repeats with the same scalar, which has only one meaning.
 // Jackson writes that for a class that has its type id as a property too.
-func parseRecord(data []byte, pacer *schema.Pacer) (document, error) {
+func parseRecord(data []byte, pacer *pace.Pacer) (document, error) {
 	d, err := readDocument(data, false, pacer)
 	if errors.Is(err, schema.ErrRepeatedKey) {
 		return readDocument(data, true, pacer)
@@ -51,7 +53,7 @@ func parseRecord(data []byte, pacer *schema.Pacer) (document, error) {
 // parseDocument returns errors without any of the text.
 func parseDocument(data []byte) (document, error) { return readDocument(data, false, nil) }
 
-func readDocument(data []byte, dropsRepeats bool, pacer *schema.Pacer) (document, error) {
+func readDocument(data []byte, dropsRepeats bool, pacer *pace.Pacer) (document, error) {
 	switch {
 	case len(data) > math.MaxInt32:
 		return document{}, errTooManyTokens
@@ -59,11 +61,7 @@ func readDocument(data []byte, dropsRepeats bool, pacer *schema.Pacer) (document
 		return document{}, fmt.Errorf("%w: the text is not UTF-8", errNotJSON)
 	}
 	d := document{text: string(data), dropsRepeats: dropsRepeats, pacer: pacer}
-	most := 1
-	for _, before := range []string{",", ":", "[", "{"} {
-		most += strings.Count(d.text, before)
-	}
-	d.tokens = make([]token, 0, min(most, len(data)/2+1, maxTokens))
+	d.tokens = make([]token, 0, estimateTokens(data))
 	// Serializers escape half of a surrogate pair, which the option lets pass.
 	in := jsontext.NewDecoder(bytes.NewBuffer(data),
 		jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(dropsRepeats))
@@ -208,13 +206,14 @@ func (d *document) unquote(v int) string {
 	return string(text)
 }
 
-// appendCanonical appends what canonical returns for the same value.
+// appendCanonical appends what canonical returns for the same value, unless that has to be shortened.
 func (d *document) appendCanonical(out []byte, v int, steps *budget) []byte {
 	d.pacer.Spend(1)
 	steps.spend(1)
 	if *steps < 0 {
 		return out
 	}
+	out = d.shorten(out)
 	switch d.kind(v) {
 	case array:
 		out = append(out, '[')

@@ -31,6 +31,7 @@ type evaluator struct {
 	checksFormats bool
 
 	nesting   int
+	marks     int   // the length of all evaluated lists in use
 	fault     fault // of the last invalid verdict
 	unchecked fault // of the last unsure verdict
 	scratch   []byte
@@ -106,7 +107,8 @@ func (n *node) restOf(k kinds) *node {
 }
 
 func (e *evaluator) checkWithRest(n, rest *node, v int, outer evaluated) verdict {
-	seen := make(evaluated, e.length(v))
+	seen := e.takeMarks(e.length(v))
+	defer e.dropMarks(seen)
 	e.pay(2 + len(seen))
 	result := e.checkKeywords(n, v, seen)
 	for i, member := range e.members(v) {
@@ -182,7 +184,8 @@ func (e *evaluator) try(n *node, v int, seen evaluated, applies verdict) verdict
 		return e.check(n, v, nil)
 	}
 	e.pay(2 + len(seen)/4)
-	own := make(evaluated, len(seen))
+	own := e.takeMarks(len(seen))
+	defer e.dropMarks(own)
 	result := e.check(n, v, own)
 	for i := range own {
 		seen.mark(i, min(own[i], result, applies))

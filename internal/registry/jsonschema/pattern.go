@@ -7,6 +7,7 @@ import (
 	"regexp/syntax"
 	"strings"
 
+	"weir/internal/base/pace"
 	"weir/internal/registry/schema"
 )
 
@@ -29,7 +30,7 @@ func (p *pattern) MatchString(s string) bool { return p.compiled != nil && p.com
 const longMatch = 4096
 
 // matchPaced is MatchString for a pattern that Go can run.
-func (p *pattern) matchPaced(s string, pacer *schema.Pacer) bool {
+func (p *pattern) matchPaced(s string, pacer *pace.Pacer) bool {
 	if p.cost(s) < longMatch {
 		return p.compiled.MatchString(s)
 	}
@@ -39,7 +40,7 @@ func (p *pattern) matchPaced(s string, pacer *schema.Pacer) bool {
 // pacedText counts steps for each character that a pattern reads.
 type pacedText struct {
 	text  *strings.Reader
-	pacer *schema.Pacer
+	pacer *pace.Pacer
 	steps int
 }
 

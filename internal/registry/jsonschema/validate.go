@@ -41,7 +41,10 @@ func nameCost(names ...string) int {
 var errTooManySteps = fmt.Errorf("%w: the value takes too many steps to validate", schema.ErrLimit)
 
 // allowance is what a schema adds to the least steps that a validation gets.
-type allowance struct{ fixed, widestChoice int }
+type allowance struct {
+	fixed, widestChoice int
+	longestListed       int // the length of a canonical text
+}
 
 // add lets even a short record pass through the node a few times, and its patterns read a thousand bytes.
 func (a *allowance) add(n *node) {
@@ -54,6 +57,9 @@ func (a *allowance) add(n *node) {
 	}
 	a.fixed = min(a.fixed+steps, schema.MaxSteps)
 	a.widestChoice = max(a.widestChoice, len(n.anyOf), len(n.oneOf))
+	for text := range n.values {
+		a.longestListed = max(a.longestListed, len(text))
+	}
 }
 
 // budgetFor lets each item of a long array try all branches of a choice.
@@ -85,6 +91,7 @@ func (p *parsed) checkDocument(d document, own bool) error {
 	if own { // only its user waits
 		steps += schema.MaxSteps
 	}
+	d.hashBeyond = p.allowance.longestListed + spareBytes/2
 	e := evaluator{budget: &steps, document: d, checksFormats: own}
 	switch result := e.check(p.root, 0, nil); {
 	case steps < 0:

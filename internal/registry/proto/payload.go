@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"weir/internal/base/pace"
 	"weir/internal/registry/schema"
 )
 
@@ -78,7 +79,7 @@ func cutIndexes(indexes []int, data []byte) (_ []int, rest []byte, _ error) {
 }
 
 // payloadChecker walks through Protobuf's binary encoding.
-type payloadChecker struct{ pacer *schema.Pacer }
+type payloadChecker struct{ pacer *pace.Pacer }
 
 // checkMessage reads all of data, or up to the end of the group with that number, and returns the length that it read.
 // The message of an unknown group is nil.

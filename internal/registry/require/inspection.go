@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/pace"
 	"weir/internal/protocol/batch"
 	"weir/internal/registry"
 	"weir/internal/registry/schema"
@@ -22,8 +23,6 @@ const (
 	maxWrongIDs = 32
 	// maxVerdicts bounds the schemas that one batch holds.
 	maxVerdicts = 64
-	// bytesPerStep weighs the decompression and copying of a record against the steps of its check.
-	bytesPerStep = 64
 )
 
 // ErrDoubt means that a batch must be inspected again, with a confirmed state.
@@ -34,6 +33,8 @@ type Schema struct {
 	Names []string // see registry.Definition.TypeNames
 	// Validate is nil if the version cannot be parsed, or if its rules disguise the payload.
 	Validate func(schema.Payload) error
+	// MemoryFor returns the most bytes that Validate holds for some data. It is nil if there are hardly any.
+	MemoryFor func(data []byte) int
 }
 
 // Loader parses a version, or takes it from a cache.
@@ -69,13 +70,12 @@ type Findings struct {
 // Inspection judges one batch. It implements batch.Inspector.
 type Inspection struct {
 	Findings
-	// Pacer paces the full check. It may be nil.
-	Pacer *schema.Pacer
 
 	rule        Rule
 	state       *registry.State
 	isConfirmed bool
 	load        Loader
+	pacer       *pace.Pacer // may be nil
 
 	key, value part
 	passing    batch.PassingIDs
@@ -94,8 +94,8 @@ type part struct {
 // verdict is the judgement of one reference.
 type verdict struct {
 	reference
-	fault    string // "" if the id fits
-	validate func(schema.Payload) error
+	fault  string  // "" if the id fits
+	schema *Schema // nil unless the id fits and the check is full
 
 	// These count the records with a doubt.
 	first   int32
@@ -120,12 +120,49 @@ func newPart(isKey bool, strategy Strategy, passing *batch.PassingID) part {
 // NeedsWhole implements batch.Inspector.
 func (in *Inspection) NeedsWhole() bool { return in.rule.Full && !in.isOver }
 
+// SetPacer implements batch.Inspector.
+func (in *Inspection) SetPacer(p *pace.Pacer) { in.pacer = p }
+
+// MemoryFor implements batch.Inspector.
+func (in *Inspection) MemoryFor(key, value []byte, headers *batch.SchemaHeaders) int {
+	keyHeader, valueHeader := splitHeaders(headers)
+	return max(in.measure(&in.key, key, keyHeader), in.measure(&in.value, value, valueHeader))
+}
+
+// measure returns the memory for the check of a key or a value.
+func (in *Inspection) measure(p *part, data, header []byte) int {
+	if in.isOver || !p.isChecked || data == nil {
+		return 0
+	}
+	ref, payload, fault := readReference(data, header)
+	if fault != "" {
+		return 0
+	}
+	ref.isKey = p.isKey
+	v := in.findVerdict(p, ref)
+	if v == nil || v.schema == nil || v.schema.MemoryFor == nil {
+		return 0
+	}
+	return v.schema.MemoryFor(payload.Data)
+}
+
+// Reject implements batch.Inspector.
+func (in *Inspection) Reject(index int32, reason string) {
+	if !in.isOver {
+		in.addFault(batch.RecordError{Index: index, Message: reason})
+	}
+}
+
+func splitHeaders(headers *batch.SchemaHeaders) (key, value []byte) {
+	if headers == nil {
+		return nil, nil
+	}
+	return headers.Key, headers.Value
+}
+
 // Inspect implements batch.Inspector.
 func (in *Inspection) Inspect(index int32, key, value []byte, headers *batch.SchemaHeaders) {
-	var keyHeader, valueHeader []byte
-	if headers != nil {
-		keyHeader, valueHeader = headers.Key, headers.Value
-	}
+	keyHeader, valueHeader := splitHeaders(headers)
 	hasPassed := true
 	if in.key.isChecked && key != nil {
 		hasPassed = in.check(&in.key, index, key, keyHeader)
@@ -145,7 +182,7 @@ func (in *Inspection) check(p *part, index int32, data, header []byte) bool {
 	}
 	ref, payload, fault := readReference(data, header)
 	if fault != "" {
-		in.addFault(p, index, fault)
+		in.addFault(describeFault(index, p.isKey, fault))
 		return false
 	}
 	ref.isKey = p.isKey
@@ -154,7 +191,7 @@ func (in *Inspection) check(p *part, index int32, data, header []byte) bool {
 	case v == nil:
 		in.Unchecked++
 	case v.fault != "" && in.isConfirmed:
-		in.addFault(p, index, v.fault)
+		in.addFault(describeFault(index, p.isKey, v.fault))
 	case v.fault != "":
 		in.addDoubt(v, index)
 	case !in.rule.Full:
@@ -162,15 +199,15 @@ func (in *Inspection) check(p *part, index int32, data, header []byte) bool {
 			*p.passing = batch.PassingID(uint32(ref.id))
 		}
 		return true
-	case v.validate == nil:
+	case v.schema.Validate == nil:
 		in.Unchecked++
 		return true
 	default:
-		in.Pacer.Spend(1 + len(data)/bytesPerStep)
-		payload.Pacer = in.Pacer
-		err := v.validate(payload)
+		in.pacer.Spend(1 + len(data)/pace.BytesPerStep)
+		payload.Pacer = in.pacer
+		err := v.schema.Validate(payload)
 		if err != nil {
-			in.addFault(p, index, "is not valid for its schema: "+err.Error())
+			in.addFault(describeFault(index, p.isKey, "is not valid for its schema: "+err.Error()))
 		}
 		return err == nil
 	}
@@ -207,15 +244,15 @@ func (in *Inspection) judge(ref reference) *verdict {
 	case version == nil:
 		in.wrong = append(in.wrong, v)
 	case in.rule.Full:
-		v.validate = in.load(in.state, version).Validate
+		v.schema = in.load(in.state, version)
 	}
 	return v
 }
 
-func (in *Inspection) addFault(p *part, index int32, fault string) {
+func (in *Inspection) addFault(fault batch.RecordError) {
 	in.Offending++
 	if len(in.Faults) < maxFaults {
-		in.Faults = append(in.Faults, describeFault(index, p.isKey, fault))
+		in.Faults = append(in.Faults, fault)
 	}
 	in.isOver = !in.rule.Trial && len(in.Faults) == maxFaults
 }
@@ -277,6 +314,9 @@ func (in *Inspection) Doubts() Doubts { return Doubts{in.rule, in.wrong} }
 // Settle judges the ids by a confirmed state. With nil, which stands for none, their records count as unchecked.
 func (d Doubts) Settle(state *registry.State, load Loader) (found Findings) {
 	for _, v := range d.wrong {
+		if v.records == 0 { // it was only measured, because its record had another fault
+			continue
+		}
 		if state == nil {
 			found.Unchecked += v.records
 			continue

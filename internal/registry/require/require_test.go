@@ -345,6 +345,39 @@ func TestUnparsableSchemaPassesByItsID(t *testing.T) {
 	}
 }
 
+func TestRecordBeyondTheMemory(t *testing.T) {
+	s, pool := newState(t), &batch.Pool{MaxCheckBytes: 4 << 20}
+	load := func(*registry.State, *registry.Version) *Schema {
+		return &Schema{
+			Validate:  func(schema.Payload) error { return nil },
+			MemoryFor: func(data []byte) int { return 10 * len(data) },
+		}
+	}
+	fits := record{value: framed(orderID, strings.Repeat("x", 100_000))}
+	exceeds := record{value: make([]byte, 1<<20), headers: valueHeader(guidOf(t, s, orderID))}
+	for _, codec := range []batch.Codec{batch.None, batch.Gzip} {
+		for _, isTrial := range []bool{false, true} {
+			rule := fullValues
+			rule.Trial = isTrial
+			in := Begin(rule, s, true, load)
+			_, err := batch.Validate(build(codec, fits, exceeds, fits), newPolicy(in), pool.Get())
+			isNamed := in.Offending == 1 && in.Faults[0].Index == 1 && strings.Contains(in.Faults[0].Message, "4 MiB")
+			if err != nil || !isNamed || (in.Refusal() == nil) != isTrial {
+				t.Errorf("%v, trial %t: got %+v, %v", codec, isTrial, in.Findings, err)
+			}
+		}
+	}
+}
+
+func TestMeasuredValueAddsNoFault(t *testing.T) {
+	s, rule := newState(t), ruleOf(Rule{Key: TopicName, Value: TopicName, Full: true, Trial: true})
+	value := framed(unknownID, strings.Repeat("x", 20_000))
+	in := inspect(t, rule, s, false, record{key: []byte("no id"), value: value})
+	if found := in.Doubts().Settle(s, newLoader()); in.Offending != 1 || len(found.Faults) > 0 {
+		t.Errorf("got %+v, and later %+v", in.Findings, found)
+	}
+}
+
 func FuzzInspect(f *testing.F) {
 	s, load := newState(f), newLoader()
 	f.Add(framed(keyID, tea), framed(orderID, tea), framed(orderID, ""))

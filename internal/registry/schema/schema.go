@@ -4,6 +4,8 @@ package schema
 import (
 	"errors"
 	"fmt"
+
+	"weir/internal/base/pace"
 )
 
 // Type names a format, as the REST API and the topic _schemas spell it.
@@ -86,8 +88,8 @@ type Schema interface {
 type Payload struct {
 	Data       []byte // what follows the id, or the whole key or value if the id is in a header
 	IDInHeader bool
-	Indexes    []byte // what follows the id in that header: Protobuf's message indexes, or nothing
-	Pacer      *Pacer // may be nil
+	Indexes    []byte      // what follows the id in that header: Protobuf's message indexes, or nothing
+	Pacer      *pace.Pacer // may be nil
 }
 
 // Reason is one incompatibility between a reader's schema and a writer's.

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"context"
+
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage"
@@ -40,6 +42,8 @@ type AppendRequest struct {
 	InEpoch *int32
 	// Client names the producer if its batch has to wait for memory to be decompressed.
 	Client string
+	// Wanted, if set, ends a long wait behind the topic's other batches.
+	Wanted context.Context
 	// Inspector, if set, sees the records and may refuse them.
 	Inspector batch.Inspector
 	// Commits, if set, gets the wait for the batch's commit. Unlike with a later WaitCommitted, the leader cannot
@@ -56,7 +60,7 @@ type Appended struct {
 }
 
 // AppendAsLeader validates the batch by the topic's rules and appends it.
-// Errors: *NotLeaderError, *NotEnoughReplicasError, those of the Gate and the Inspector,
+// Errors: *NotLeaderError, *NotEnoughReplicasError, those of the Gate, the Inspector and Wanted,
 // *batch.InvalidRecordError, *batch.CorruptError, producer and storage errors. Nothing is appended with an
 // error.
 func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
@@ -158,7 +162,7 @@ func (r *Replica) policy(c *config.Topic, q AppendRequest) batch.Policy {
 		Topic: r.topic, Partition: r.id, Now: r.clock.Now().UnixMilli(),
 		BeforeMaxMs: c.TimestampBeforeMaxMs, AfterMaxMs: c.TimestampAfterMaxMs,
 		Compacted: c.CleanupCompact, MaxBatch: c.MaxMessageBytes, MaxDecompressed: c.MaxDecompressedBytes, Target: target(c),
-		Inspector: q.Inspector,
+		Inspector: q.Inspector, Wanted: q.Wanted,
 	}
 	if c.TimestampType == "LogAppendTime" {
 		p.TimestampType = batch.LogAppendTime

@@ -1,4 +1,4 @@
-package checker
+package pace
 
 import "golang.org/x/sys/unix"
 

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package checker
+package pace
 
 // yieldCore does nothing, because only Linux offers that call without a C library.
 func yieldCore() {}
