@@ -12,7 +12,7 @@ func consumerRuleCases() []testCase {
 	const unassigned = "Apache Kafka leaves partitions without a consumer"
 	return []testCase{
 		{name: "consumer-unsubscribe", run: consumerUnsubscribe},
-		{name: "consumer-replace", run: consumerReplace},
+		{name: "consumer-replace", run: consumerReplace, differs: "a holder can join again, as in Kafka 4.4.1"},
 		{name: "consumer-classic-errors", run: consumerClassicErrors},
 		{name: "consumer-upgrade-errors", run: consumerUpgradeErrors},
 		{name: "consumer-downgrade-stale", run: consumerDowngradeStale},

@@ -17,7 +17,7 @@ func groupCases() []testCase {
 		{name: "K25-first-join", run: firstJoin},
 		{name: "group-member-versions", run: memberVersions},
 		{name: "group-join-errors", run: joinErrors},
-		{name: "group-rebalance", run: rebalanceCase},
+		{name: "group-rebalance", run: rebalanceCase, differs: describesNoAssignments},
 		{name: "group-sync-errors", run: syncErrors},
 		{name: "group-heartbeat-leave-errors", run: heartbeatAndLeaveErrors},
 		{name: "group-session-ends", run: sessionEnds},
@@ -499,3 +499,5 @@ func groupMaxSize(s *session) {
 		s.do("a fifth with an id", joinGroup(g, "wire-0"), v)
 	}
 }
+
+const describesNoAssignments = "a rebalancing group is described without assignments, as in Kafka 4.4.1"

@@ -10,10 +10,10 @@ import (
 func staticMemberCases() []testCase {
 	return []testCase{
 		{name: "group-static-versions", run: staticVersions},
-		{name: "group-static-leader", run: staticLeader},
+		{name: "group-static-leader", run: staticLeader, differs: describesNoAssignments},
 		{name: "group-static-follower", run: staticFollower},
 		{name: "group-static-fenced", run: staticFenced},
-		{name: "group-static-rebalances", run: staticRebalances},
+		{name: "group-static-rebalances", run: staticRebalances, differs: describesNoAssignments},
 		{name: "group-static-leave", run: staticLeave},
 	}
 }

@@ -17,15 +17,15 @@ import (
 // streamsGroupCases are those of streams groups (KIP-1071). They avoid choices that the two assignors make differently.
 func streamsGroupCases() []testCase {
 	return []testCase{
-		{name: "streams-errors", run: streamsErrors},
+		{name: "streams-errors", run: streamsErrors, differs: "another topology gets the error of Kafka 4.4.1"},
 		{name: "streams-topologies", run: streamsTopologies},
-		{name: "streams-life", run: streamsLife},
+		{name: "streams-life", run: streamsLife, differs: deletesGroupLast},
 		{name: "streams-scale-out", run: streamsScaleOut},
 		{name: "streams-delays", run: streamsDelays},
 		{name: "streams-offsets", run: streamsOffsets},
-		{name: "streams-types", run: streamsTypes},
-		{name: "streams-static", run: streamsStatic},
-		{name: "streams-state", run: streamsState},
+		{name: "streams-types", run: streamsTypes, differs: deletesGroupLast},
+		{name: "streams-static", run: streamsStatic, differs: "a join removes the rack, as in Kafka 4.4.1"},
+		{name: "streams-state", run: streamsState, differs: resendsTasks},
 		{name: "streams-tags", run: streamsTags},
 		{name: "streams-descriptions", run: streamsDescriptions},
 	}
@@ -424,3 +424,8 @@ func streamsTypes(s *session) {
 	s.do("with its offsets", offsetsOf(g), 9)
 	s.streamsRecords(g)
 }
+
+const (
+	resendsTasks     = "a member that lists other tasks gets its own again, as in Kafka 4.4.1"
+	deletesGroupLast = "the group's tombstone follows its topology's, as in Kafka 4.4.1"
+)
