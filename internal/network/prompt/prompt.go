@@ -2,7 +2,8 @@
 //
 // A machine that dies closes no connection, so a client waits for it until a request times out. Kafka's protocol has no notifications,
 // but a surviving broker can change one response so that the client refreshes its metadata. That change is a prompt. Its effect depends
-// on the client library, and the wrong one stalls healthy partitions or duplicates records, so only tested releases get one.
+// on the client library, and the wrong one stalls healthy partitions or duplicates records,
+// so only tested libraries get one.
 package prompt
 
 import "slices"

@@ -2,6 +2,7 @@ package software
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -21,9 +22,9 @@ const (
 
 	// TracksEpochs means that a commit has the leader epoch of the last record that was read (KIP-320).
 	TracksEpochs
-	// RefreshesOnFetchError means that the release was tested with prompt.FetchError.
+	// RefreshesOnFetchError means that prompt.FetchError frees a consumer from a dead broker.
 	RefreshesOnFetchError
-	// FollowsMovedAddress means that the release was tested with prompt.MovedAddress.
+	// FollowsMovedAddress means that prompt.MovedAddress frees a client from a dead broker.
 	FollowsMovedAddress
 	// NeedsNotLeaderCode means that a consumer follows a leader hint only if the error is NOT_LEADER_OR_FOLLOWER.
 	// After FENCED_LEADER_EPOCH it may get the old leader from a broker that lags, and then waits for 5 s.
@@ -51,6 +52,9 @@ func (q Quirks) Has(quirk Quirks) bool { return q&quirk != 0 }
 
 // known is everything that brokers know about client software. A client belongs to the library of the first row that
 // matches it, and has the quirks of all such rows.
+//
+// The ranges for prompts have no end, so that an application keeps its quick failover when it upgrades its library.
+// If a release misbehaves after a prompt, split its range around it.
 var known = []struct {
 	matches matcher
 	library Library
@@ -60,11 +64,11 @@ var known = []struct {
 	{exactly(WeirName, NodeVersion), Weir, IsNode},
 
 	{named("apache-kafka-java"), Java, TracksEpochs},
-	{between(release{3, 0}, release{4, 4}, "apache-kafka-java"), Java, RefreshesOnFetchError},
+	{between(release{3, 0}, anyLater, "apache-kafka-java"), Java, RefreshesOnFetchError},
 
 	{usesLibrdkafka, Librdkafka, TracksEpochs | KeepsFencedEpoch},
 	{
-		between(release{2, 5}, release{2, 16}, "librdkafka", "confluent-kafka-go", "confluent-kafka-dotnet"),
+		between(release{2, 5}, anyLater, "librdkafka", "confluent-kafka-go", "confluent-kafka-dotnet"),
 		Librdkafka, FollowsMovedAddress,
 	},
 
@@ -112,6 +116,9 @@ func usesLibrdkafka(name, version string) bool {
 
 // release is a major and a minor version.
 type release [2]int
+
+// anyLater ends a range that includes the releases to come.
+var anyLater = release{math.MaxInt, math.MaxInt}
 
 // between matches the releases from first to last, inclusive, under any of the names.
 func between(first, last release, names ...string) matcher {
