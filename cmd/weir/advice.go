@@ -62,7 +62,7 @@ be examined, 64 for a wrong command line, else 0.`,
 		},
 	}
 	cmd.Flags().BoolVar(&o.Quick, "quick", false, "do not watch for six seconds whether groups make progress")
-	cmd.Flags().BoolVar(&o.Clients, "clients", false, "add the timeouts that speed up the connected clients' failover")
+	cmd.Flags().BoolVar(&o.Clients, "clients", false, "say how to speed up the connected clients' failover")
 	cmd.Flags().String(cli.ControllerFlag, "", "controllers to connect to, to examine only the quorum")
 	addClusterFlags(cmd)
 	outputFlag(cmd, &o.Output)

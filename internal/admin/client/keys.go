@@ -24,7 +24,8 @@ func Keys() []string { return append(clientKeys(), "schema.registry.url", "basic
 
 // isRegistryKey reports whether a key is for a schema registry, whose settings share a file with those of the client.
 func isRegistryKey(key string) bool {
-	return strings.HasPrefix(key, "schema.registry.") || strings.HasPrefix(key, "basic.auth.") || strings.HasPrefix(key, "bearer.auth.")
+	return strings.HasPrefix(key, "schema.registry.") || strings.HasPrefix(key, "basic.auth.") ||
+		strings.HasPrefix(key, "bearer.auth.") || key == "http.connect.timeout.ms" || key == "http.read.timeout.ms"
 }
 
 // IsKnownKey reports whether a key has a meaning in a client's settings.

@@ -143,7 +143,12 @@ func Class(class string, have ...string) (string, error) {
 }
 
 // Settings that every client has, and that Open looks at or that need no word.
-var common = []string{"bootstrap.servers", "client.id", "request.timeout.ms", "default.api.timeout.ms"}
+// The last two lines are in every file that weir user settings writes.
+var common = []string{
+	"bootstrap.servers", "client.id", "request.timeout.ms", "default.api.timeout.ms",
+	"socket.connection.setup.timeout.ms", "socket.connection.setup.timeout.max.ms",
+	"acks", "enable.idempotence",
+}
 
 // idle names the settings that nobody has read: they have no effect.
 func (s *settings) idle() []string {

@@ -1,192 +1,150 @@
-// Package clientsettings is weir user settings: it writes what a client library needs to log in as a SCRAM user.
+// Package clientsettings is weir user settings: it writes the recommended settings for a client library, with the login
+// of a SCRAM user or without one. test/kafka/clients gives them to the libraries, and lets machines die.
 package clientsettings
 
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"io/fs"
 	"net"
-	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/schemas"
 	"weir/internal/cli"
 )
 
+// The range of Request.Timeout. librdkafka takes no less, and Java's default is no longer.
+const (
+	MinTimeout = time.Second
+	MaxTimeout = 30 * time.Second
+)
+
 // Request says whose settings are wanted, and in which form.
 type Request struct {
-	User         string
+	User         string // "" for settings without a login
 	Library      Library
-	File         string // "" for standard output
+	File         string        // "" for standard output
+	Timeout      time.Duration // of a request; the other timeouts are multiples of it
 	ReadPassword func(context.Context, *cli.Env) (string, error)
 }
 
-// login is all that the output may hold. Nothing else of the profile can get into it.
-type login struct {
-	servers        []string
-	protocol       string
-	authority      string // PEM; "" without TLS, or if the system's authorities apply
-	mechanism      string
-	user, password string
-	registry       []string // URLs
+// settings is all that the output may hold. Nothing else of the profile can get into it.
+// The templates use its exported fields and methods.
+type settings struct {
+	Servers        []string
+	Protocol       string
+	Authority      string // PEM; "" without TLS, or if the system's authorities apply
+	AuthorityFile  string // for a library that cannot hold the authority itself
+	Mechanism      string
+	User, Password string
+	Registry       []string // URLs
+	Timeout        time.Duration
 }
 
-func (l login) usesTLS() bool { return l.protocol == "SASL_SSL" }
+// UsesTLS reports whether the connections to brokers are encrypted.
+func (s settings) UsesTLS() bool { return strings.HasSuffix(s.Protocol, "SSL") }
 
-// Run checks the user's password by a login, and writes the settings.
+func (s settings) usesSASL() bool { return strings.HasPrefix(s.Protocol, "SASL_") }
+
+// Millis returns a multiple of the timeout in milliseconds.
+func (s settings) Millis(factor float64) string {
+	return strconv.Itoa(int(factor * float64(s.Timeout.Milliseconds())))
+}
+
+// Run writes the settings. It first checks a user's password by a login.
 func Run(ctx context.Context, e *cli.Env, o client.Options, r Request) error {
 	c, err := client.Connect(o)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	l, err := readProfile(c)
+	s, err := readProfile(c, r)
 	if err != nil {
 		return err
 	}
-	authorityFile, err := r.planFiles(l)
+	s.AuthorityFile, err = r.planFiles(s)
 	if err != nil {
 		return err
 	}
-	mechanisms, err := findMechanisms(ctx, c, r.User)
-	if err != nil {
-		return err
-	}
-	l.user = r.User
-	l.password, err = r.ReadPassword(ctx, e)
-	if err != nil {
-		return err
-	}
-	l.mechanism, err = chooseMechanism(ctx, o.Name, l, mechanisms)
-	if err != nil {
-		return err
-	}
-	l.registry, err = findRegistry(ctx, e, c, l)
-	if err != nil {
-		return err
-	}
-	text, err := l.format(r.Library, authorityFile)
-	if err != nil {
-		return err
-	}
-	if r.File == "" {
-		_, err := io.WriteString(e.Stdout, text)
-		return err
-	}
-	if authorityFile != "" {
-		if err := createFile(authorityFile, l.authority); err != nil {
+	if r.User != "" {
+		if err := addLogin(ctx, e, c, r, &s); err != nil {
 			return err
 		}
-		e.Printf("Wrote %s, the cluster's certificate authority.\n", authorityFile)
 	}
-	if err := createFile(r.File, text); err != nil {
-		return err
-	}
-	e.Printf("Wrote %s. It holds the password of %s, and only you can read it.\n", r.File, r.User)
-	return nil
-}
-
-func readProfile(c *client.Client) (l login, err error) {
-	l.servers, l.protocol = c.Seeds(), c.Props.Protocol()
-	if !strings.HasPrefix(l.protocol, "SASL_") {
-		return l, &cli.Failure{
-			Text: "this connection uses " + l.protocol + ", where nobody logs in with a password", Code: 1,
-			Hint: "give the --profile or --command-config of a listener with SASL_SSL",
-		}
-	}
-	if l.usesTLS() {
-		l.authority, err = c.Props.Authorities()
-	}
-	return l, err
-}
-
-// planFiles returns the name of the authority's own file, if it needs one. It fails before a password is typed in vain.
-func (r Request) planFiles(l login) (authorityFile string, err error) {
-	if r.Library == Librdkafka && l.authority != "" {
-		if r.File == "" {
-			return "", cli.Misusef("add --file, because librdkafka's file cannot hold the certificate authority, " +
-				"which is written beside it")
-		}
-		authorityFile = r.File + ".ca.pem"
-	}
-	for _, name := range []string{r.File, authorityFile} {
-		if name == "" {
-			continue
-		}
-		if _, err := os.Lstat(name); err == nil {
-			return "", cli.Failf("%s exists already; remove it, or give another --file", name)
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			return "", err
-		}
-	}
-	return authorityFile, nil
-}
-
-// findMechanisms returns those for which the user has a password, the strongest first.
-func findMechanisms(ctx context.Context, c *client.Client, user string) ([]string, error) {
-	found, err := admin.ReadPasswords(ctx, c, user)
-	if err != nil {
-		return nil, fmt.Errorf("looking up user %s: %w", user, err)
-	}
-	if len(found) == 0 {
-		return nil, &cli.Failure{Text: "there is no SCRAM user " + user, Hint: "weir user list shows all", Code: 1}
-	}
-	mechanisms := found[user].Mechanisms()
-	slices.Reverse(mechanisms)
-	return mechanisms, nil
-}
-
-// chooseMechanism returns the first with which the login works. The listener may lack one, and each
-// has its own password.
-func chooseMechanism(ctx context.Context, clientID string, l login, mechanisms []string) (string, error) {
-	refusal := cli.Failf("the listener takes none of the mechanisms of %s: %s", l.user, strings.Join(mechanisms, ", "))
-	for _, mechanism := range mechanisms {
-		l.mechanism = mechanism
-		err := logIn(ctx, clientID, l)
-		switch {
-		case err == nil:
-			return l.mechanism, nil
-		case errors.Is(err, kerr.SaslAuthenticationFailed):
-			refusal = cli.Failf("the cluster refuses this password for %s", l.user)
-		case !errors.Is(err, kerr.UnsupportedSaslMechanism):
-			return "", fmt.Errorf("logging in with nothing but the authority and the password of %s: %w", l.user, err)
-		}
-	}
-	return "", refusal
-}
-
-// logIn uses only what the output will have, so it also fails if the listener wants a client certificate.
-func logIn(ctx context.Context, clientID string, l login) error {
-	c, err := client.Open(client.Options{Bootstrap: strings.Join(l.servers, ","), Name: clientID}, l.javaSettings())
+	s.Registry, err = findRegistry(ctx, e, c, s)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
+	s.Servers, err = addSpareServers(ctx, c, s.Servers)
+	if err != nil {
+		return err
+	}
+	text, err := s.format(r.Library)
+	if err != nil {
+		return err
+	}
+	for _, warning := range s.listWarnings(r.Library) {
+		e.Errorf("Warning: %s.", warning)
+	}
+	return r.write(e, s, text)
+}
+
+func readProfile(c *client.Client, r Request) (s settings, err error) {
+	s.Servers, s.Protocol, s.Timeout = c.Seeds(), c.Props.Protocol(), r.Timeout
+	if r.User != "" && !s.usesSASL() {
+		return s, &cli.Failure{
+			Text: "this connection uses " + s.Protocol + ", where nobody logs in with a password", Code: 1,
+			Hint: "leave out the user, or give the --profile or --command-config of a listener with SASL_SSL",
+		}
+	}
+	if s.UsesTLS() {
+		s.Authority, err = c.Props.Authorities()
+	}
+	return s, err
+}
+
+// enoughServers lets an application start while two machines are down.
+const enoughServers = 3
+
+// addSpareServers adds advertised addresses to a single one, whose machine may be dead when the application starts.
+func addSpareServers(ctx context.Context, c *client.Client, servers []string) ([]string, error) {
+	if len(servers) > 1 {
+		return servers, nil
+	}
 	req := client.BrokersRequest()
-	_, err = client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, req)
-	return err
+	cluster, err := client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, req)
+	if err != nil {
+		return nil, err
+	}
+	if len(cluster.Brokers) == 1 {
+		return servers, nil
+	}
+	for _, b := range cluster.Brokers {
+		address := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		if len(servers) < enoughServers && !slices.Contains(servers, address) {
+			servers = append(servers, address)
+		}
+	}
+	return servers, nil
 }
 
 // findRegistry returns no URL if the user cannot safely log in at one, and then says why.
-func findRegistry(ctx context.Context, e *cli.Env, c *client.Client, l login) ([]string, error) {
+func findRegistry(ctx context.Context, e *cli.Env, c *client.Client, s settings) ([]string, error) {
 	var hosts []string
-	for _, server := range l.servers {
+	for _, server := range s.Servers {
 		host, _, err := net.SplitHostPort(server)
 		if err != nil {
 			return nil, err
 		}
 		hosts = append(hosts, host)
 	}
-	urls, err := schemas.FindForLogin(ctx, c, hosts, l.mechanism)
-	if err == nil && strings.Contains(l.user, ":") {
+	urls, err := schemas.FindForLogin(ctx, c, hosts, s.Mechanism)
+	if err == nil && strings.Contains(s.User, ":") {
 		e.Errorf("Warning: the schema registry is left out: HTTP has no login for a name with a colon.")
 		return nil, nil
 	}
@@ -199,16 +157,4 @@ func findRegistry(ctx context.Context, e *cli.Env, c *client.Client, l login) ([
 		return nil, nil
 	}
 	return urls, err
-}
-
-func createFile(name, text string) error {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(name))
-	}
-	return nil
 }

@@ -55,11 +55,11 @@ func printLibraries(e *cli.Env, advice []doctor.LibraryAdvice) {
 		return
 	}
 	e.Printf("\nNote: with default timeouts, these connected libraries can wait a minute when a broker's machine dies.\n")
-	e.Printf("Unless they use the proxy of weir cluster haproxy, give them these settings on a local network:\n")
+	e.Printf("Give them the settings that these commands write, or else the proxy of weir cluster haproxy:\n")
 	for _, a := range advice {
 		name := string(a.Library)
-		for _, line := range a.Settings {
-			e.Printf("  %-13s %s\n", name, line)
+		for _, library := range a.Clients {
+			e.Printf("  %-13s weir user settings --client %s\n", name, library)
 			name = ""
 		}
 	}

@@ -34,10 +34,10 @@ func TestLibrariesGetANoteButNoFinding(t *testing.T) {
 		brokers       int
 		want          string
 	}{
-		{"apache-kafka-java", "4.4.0", 2, "request.timeout.ms=1000"},
-		{"confluent-kafka-python", "2.16.1-rdkafka-2.16.1", 2, "socket.timeout.ms=1100"},
-		{"kgo", "1.22.3", 2, "RequestTimeoutOverhead"},
-		{"", "", 2, "KafkaJS need the proxy"},
+		{"apache-kafka-java", "4.4.0", 2, "settings --client java"},
+		{"confluent-kafka-python", "2.16.1-rdkafka-2.16.1", 2, "settings --client confluent-kafka"},
+		{"kgo", "1.22.3", 2, "settings --client franz-go"},
+		{"", "", 2, "settings --client kafkajs"},
 		{"apache-kafka-java", "4.4.0", 1, ""},
 		{client.SoftwareName, client.SoftwareVersion, 2, ""},
 	} {

@@ -88,10 +88,42 @@ func TestUserSettingsHoldOnlyTheUsersSecret(t *testing.T) {
 	refuse("no SCRAM user nobody", "x", "nobody", "--client", "java", "--file", file)
 	refuse("add --file", testnode.Password(user), user, "--client", "librdkafka")
 	refuse("must be one of", testnode.Password(user), user, "--client", "cobol")
+	refuse("needs a USER", testnode.Password(user), "--client", "java")
+	refuse("USER is empty", testnode.Password(user), "", "--client", "java")
+	refuse("from 1s to 30s", testnode.Password(user), user, "--client", "java", "--request-timeout", "999ms")
+	refuse("from 1s to 30s", testnode.Password(user), user, "--client", "java", "--request-timeout", "31s")
 	out := settings(testnode.Password(user), nil, user, "--client", "java", "--file", file)
 	info, err := os.Stat(file)
 	if err != nil || info.Mode() != 0o600 || strings.Contains(out.Stdout+out.Stderr, testnode.Password(user)) {
 		t.Fatalf("%v, %v:\n%s%s", info, err, out.Stdout, out.Stderr)
 	}
 	refuse("exists already", testnode.Password(user), user, "--client", "java", "--file", file)
+
+	for _, args := range [][]string{
+		{"topic", "create", "t"}, {"acl", "allow", user, "produce", "consume", "--topic", "t"},
+	} {
+		args = append(args, "-b", n.Addr, "--command-config", n.Secured.ClientProperties(testnode.AdminUser))
+		if out := testnode.Weir(t, "", args...); out.Code != 0 {
+			t.Fatal(out.Stderr)
+		}
+	}
+	for _, args := range [][]string{{"produce", "t", "hello"}, {"consume", "t"}} {
+		out := testnode.Weir(t, "", append(args, "--command-config", file)...)
+		if out.Code != 0 || strings.Contains(out.Stderr, "hint") {
+			t.Errorf("weir %s objects to the settings: %s", args[0], out.Stderr)
+		}
+	}
+}
+
+func TestSettingsWithoutAUserHoldNoSecret(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{Security: &testnode.Security{Mechanisms: []string{"SCRAM-SHA-256"}}})
+	n.EnableRegistry(t)
+	n.Start(t)
+	out := testnode.Weir(t, "", "user", "settings", "--client", "java", "--request-timeout", "5s",
+		"-b", n.Addr, "--command-config", n.Secured.ClientProperties(testnode.AdminUser))
+	if out.Code != 0 || strings.Contains(out.Stdout, testnode.Password(testnode.AdminUser)) ||
+		!strings.Contains(out.Stdout, "request.timeout.ms=5000") || !strings.Contains(out.Stderr, "needs a login") {
+		t.Errorf("%+v", out)
+	}
 }
