@@ -24,7 +24,7 @@ LANE_3 := release-sim release-sim-mirror fuzz race-faults release-mutations
 IDLE   := nice -n 19
 
 # The lanes of the gate, which follow .ci/run. None of their parts may need root or an idle machine.
-GATE_LANES := 'release-cluster full-security' 'full-compat full-wire' 'full-backup' 'release-sim full-restore'
+GATE_LANES := 'newest-clients release-cluster full-security' 'full-compat full-wire' 'full-backup' 'release-sim full-restore'
 
 LAST_RELEASE = $(shell sed -n 's/^const Last = "\(.*\)"/\1/p' test/harness/released/released.go)
 
@@ -34,7 +34,7 @@ override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
 export WEIR_SUITES
 
 .PHONY: gate ci test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(TIMED) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
-	sim sim-tiered sim-mirror sim-sites sim-mutations full-slowness newest-librdkafka release-modules needs-root
+	sim sim-tiered sim-mirror sim-sites sim-mutations full-slowness newest-clients newest-librdkafka release-modules needs-root
 
 # A recipe that names MAKE itself would run even under `make -n`.
 PART_MAKE := $(MAKE)
@@ -134,9 +134,11 @@ test-slowness full-slowness: needs-root build
 test-kubernetes: needs-root release-modules build interop-deps
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 4 ./test/root/kubernetes -skip '$(TIMED_LATER)'
 
-# Clients on a cluster whose machines die, with prompts and behind HAProxy; needs root (go doc ./test/kafka/clients).
+# Clients on a cluster whose machines die, with prompts and behind HAProxy, and the printed settings beside trouble;
+# needs root (go doc ./test/kafka/clients).
 test-resume: needs-root build interop-deps
-	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients -run '^TestResume' $(RELEASES)
+	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients \
+	  -run '^Test(Resume|Printed)' $(RELEASES)
 
 # Stock clients through the same days on this tree, the last release and Apache Kafka (go doc ./test/root/compare).
 test-compare: needs-root $(if $(WEIR_BIN),,build) kafka release-modules ## compare with Apache Kafka under faults
@@ -156,6 +158,10 @@ test-badapps: needs-root build
 kafka-diff:
 	@$(PART_MAKE) -s --no-print-directory build && flock test/kafka "$$WEIR_ORACLE" install
 	@KAFKA_FAST=1 $(GO) run ./test/lint/kafkadiff "$$WEIR_ORACLE" $(BIN)
+
+# Fails if a client library has a newer release than the tested one; asks the package registries.
+newest-clients:
+	$(GO) test -count=1 -vet=off ./test/kafka/clients -run '^TestNewestReleases$$' -download
 
 # Transactions of the librdkafka release that can hang when a coordinator dies (docs/use/clients.md).
 newest-librdkafka: interop-deps

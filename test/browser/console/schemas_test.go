@@ -22,7 +22,7 @@ func serializersPython(t *testing.T) string {
 	t.Helper()
 	cache, _ := os.UserCacheDir() // without one, the file is not found
 	python := filepath.Join(cmp.Or(os.Getenv("SUITES_HOME"), cache), "weir-tests",
-		"confluent-kafka[avro,json,protobuf]-2.16.1+grpcio-tools-1.85.1", "bin", "python")
+		"confluent-kafka[avro,json,protobuf]-2.17.0+grpcio-tools-1.85.1", "bin", "python")
 	if _, err := os.Stat(python); err != nil {
 		t.Fatalf("confluent-kafka's serializers are not installed: run make interop-deps (%v)", err)
 	}

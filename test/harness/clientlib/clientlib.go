@@ -20,7 +20,13 @@ import (
 const JavaVersion = "4.4.0"
 
 // LibrdkafkaVersion is the current release of librdkafka and of its Python package.
-const LibrdkafkaVersion = "2.16.1"
+const LibrdkafkaVersion = "2.17.0"
+
+// The current releases of the other libraries that no go.mod pins.
+const (
+	KafkaPythonVersion = "3.0.13"
+	KafkaJSVersion     = "2.2.4"
+)
 
 // Dir is a folder below SUITES_HOME or the user's cache for one client.
 func Dir(t *testing.T, name string) string {

@@ -2,10 +2,12 @@ package clientlib
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,9 +39,9 @@ func FindRelease(t *testing.T, l gauge.Library) string {
 	case gauge.Librdkafka:
 		return LibrdkafkaVersion
 	case gauge.KafkaJS:
-		return "2.2.4"
+		return KafkaJSVersion
 	case gauge.KafkaPython:
-		return "3.0.12"
+		return KafkaPythonVersion
 	}
 	return FindModuleRelease(t, SourcePath(t, "gaps/go.mod"), l)
 }
@@ -129,7 +131,25 @@ func (i Installer) JavaLibrary(t *testing.T, artifact, version string) string {
 func (i Installer) GoProgram(t *testing.T, module string) *exec.Cmd {
 	t.Helper()
 	bin := filepath.Join(Dir(t, "go-clients"), module) // kept, so that Go links it only after a change
-	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", bin, ".")
+	return i.buildGo(t, module, bin)
+}
+
+// GoDriverWith builds the Go libraries' driver with a file of weir user settings in place of one library's defaults.
+func (i Installer) GoDriverWith(t *testing.T, l gauge.Library, settings string) *exec.Cmd {
+	t.Helper()
+	defaults := SourcePath(t, "gaps/"+strings.ToLower(strings.ReplaceAll(string(l), "-", ""))+"defaults.go")
+	overlay := settings + ".json"
+	text := fmt.Sprintf(`{"Replace": {%q: %q}}`, defaults, settings)
+	if err := os.WriteFile(overlay, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return i.buildGo(t, "gaps", settings+".bin", "-overlay", overlay, "-ldflags=-s -w")
+}
+
+func (i Installer) buildGo(t *testing.T, module, bin string, flags ...string) *exec.Cmd {
+	t.Helper()
+	args := slices.Concat([]string{"build", "-buildvcs=false", "-o", bin}, flags, []string{"."})
+	build := exec.CommandContext(t.Context(), "go", args...)
 	build.Dir = SourcePath(t, module)
 	build.Env = append(os.Environ(), "GOWORK=off")
 	if !i.MayDownload {

@@ -44,6 +44,8 @@ type Listener struct {
 }
 
 // StartDriver runs cmd with the arguments LIBRARY SERVERS [KEY=VALUE ...] until the test ends.
+// The key "file" names the output of weir user settings, which then replaces SERVERS.
+// The Go program has it compiled in instead.
 func StartDriver(t *testing.T, spec Spec, cmd *exec.Cmd, listener Listener) *Driver {
 	t.Helper()
 	cmd.Args = slices.Concat(cmd.Args, []string{string(spec.Library), strings.Join(spec.Servers, ",")}, spec.Settings)

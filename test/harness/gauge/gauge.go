@@ -43,6 +43,8 @@ type Role string
 const (
 	Producer Role = "producer"
 	Consumer Role = "consumer"
+	// Transactions commits one record at a time, to each partition in turn. It needs a program.
+	Transactions Role = "transactions"
 )
 
 // Spec describes a client.
@@ -55,7 +57,8 @@ type Spec struct {
 	Name       string        // a producer's record key, or a consumer's group
 	Interval   time.Duration // between a producer's records to each partition
 	Settings   []string      // KEY=VALUE, for the library's program
-	Options    []kgo.Opt     // for franz-go
+	Options    []kgo.Opt     // for franz-go without a program
+	Idempotent bool          // says that the program's settings make the producer so
 
 	// OnPause, if set, is called when a partition resumes after more than a second.
 	OnPause func(name string, partition int32, pause time.Duration)
@@ -86,21 +89,24 @@ type Gauge struct {
 	errs       []string
 }
 
-// Start runs a client until the test ends. program is nil for franz-go, which runs in the test's process.
+// Start runs a client until the test ends. Without a program, franz-go runs in the test's process.
 func Start(t *testing.T, spec Spec, program *exec.Cmd) *Gauge {
 	t.Helper()
 	g := &Gauge{Spec: spec, partitions: make([]partitionProgress, spec.Partitions), pending: map[stamp]bool{}}
 	var work sync.WaitGroup
 	t.Cleanup(work.Wait)
 	var send func(stamp)
-	if spec.Library == FranzGo {
+	if program == nil {
 		send = g.startFranz(t, &work)
 	} else {
 		send = g.startProgram(t, program)
 	}
 	g.begin = sync.OnceFunc(func() {
-		if spec.Role == Producer {
+		switch spec.Role {
+		case Producer:
 			work.Go(func() { g.produce(t.Context(), send) })
+		case Transactions:
+			work.Go(func() { g.transact(t.Context(), send) })
 		}
 	})
 	return g
@@ -110,13 +116,30 @@ func (g *Gauge) produce(ctx context.Context, send func(stamp)) {
 	time.Sleep(time.Until(time.Now().Truncate(g.Interval).Add(g.Interval))) // producers in step share the work of replication
 	for tick := time.Tick(g.Interval); ctx.Err() == nil; <-tick {
 		for p := range g.Partitions {
-			s := stamp{p, time.Now().UnixMicro()}
-			g.mu.Lock()
-			g.pending[s] = true
-			g.mu.Unlock()
-			send(s)
+			send(g.addPending(p))
 		}
 	}
+}
+
+func (g *Gauge) transact(ctx context.Context, send func(stamp)) {
+	var partition int32
+	for tick := time.Tick(g.Interval); ctx.Err() == nil; <-tick {
+		g.mu.Lock()
+		isOpen := len(g.pending) > 0
+		g.mu.Unlock()
+		if !isOpen {
+			send(g.addPending(partition))
+			partition = (partition + 1) % g.Partitions
+		}
+	}
+}
+
+func (g *Gauge) addPending(partition int32) stamp {
+	s := stamp{partition, time.Now().UnixMicro()}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.pending[s] = true
+	return s
 }
 
 func (g *Gauge) startProgram(t *testing.T, cmd *exec.Cmd) (send func(stamp)) {
@@ -128,7 +151,11 @@ func (g *Gauge) startProgram(t *testing.T, cmd *exec.Cmd) (send func(stamp)) {
 	if g.Role == Consumer {
 		d.Send("consume", g.Name, g.Topic)
 	}
-	return func(s stamp) { d.Send("send", g.Name, g.Topic, s.partition, g.Name, s.value) }
+	verb := "send"
+	if g.Role == Transactions {
+		verb = "commit"
+	}
+	return func(s stamp) { d.Send(verb, g.Name, g.Topic, s.partition, g.Name, s.value) }
 }
 
 // StartProcess runs cmd until the test ends. log returns the end of its standard error.

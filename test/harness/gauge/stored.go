@@ -14,7 +14,7 @@ import (
 // CheckStored requires that the log has every acknowledged record, and those of idempotent producers once and in order.
 // All producers must write to one topic. options configure the client that reads it.
 func CheckStored(t *testing.T, limit time.Duration, gauges []*Gauge, options ...kgo.Opt) {
-	gauges = slices.DeleteFunc(slices.Clone(gauges), func(g *Gauge) bool { return g.Role != Producer })
+	gauges = slices.DeleteFunc(slices.Clone(gauges), func(g *Gauge) bool { return g.Role == Consumer })
 	acked := map[*Gauge][]stamp{}
 	for _, g := range gauges {
 		g.mu.Lock()
@@ -23,7 +23,8 @@ func CheckStored(t *testing.T, limit time.Duration, gauges []*Gauge, options ...
 	}
 	stored := readStored(t, limit, gauges[0].Spec, options)
 	for _, g := range gauges {
-		idempotent := slices.Contains([]Library{Java, FranzGo, KafkaPython}, g.Library) || slices.Contains(g.Settings, Idempotence)
+		idempotent := g.Idempotent || slices.Contains([]Library{Java, FranzGo, KafkaPython}, g.Library) ||
+			slices.Contains(g.Settings, Idempotence)
 		last, found := map[int32]int64{}, map[stamp]bool{}
 		for _, s := range stored[g.Name] {
 			if idempotent && s.value <= last[s.partition] {

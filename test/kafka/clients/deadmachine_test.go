@@ -2,79 +2,105 @@ package clients
 
 import (
 	"flag"
+	"fmt"
+	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/test/harness/clientlib"
 	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )
 
-var deadMachineRuns = flag.Int("runs", 4, "how often TestDeadMachine disconnects a node")
+var deadMachineRuns = flag.Int("runs", 3, "how often TestDeadMachine disconnects a node of each cluster")
 
-// The settings that docs/reference/client-libraries.md recommends.
-var (
-	javaTimeouts = []string{
-		"request.timeout.ms=1000", "socket.connection.setup.timeout.ms=500", "socket.connection.setup.timeout.max.ms=1000",
-	}
-	librdkafkaTimeouts = []string{
-		"socket.timeout.ms=1100", "socket.connection.setup.timeout.ms=1000", "topic.metadata.refresh.interval.ms=500",
-	}
-	franzTimeouts = []kgo.Opt{
-		kgo.ProduceRequestTimeout(500 * time.Millisecond), kgo.FetchMaxWait(500 * time.Millisecond),
-		kgo.RequestTimeoutOverhead(500 * time.Millisecond), kgo.DialTimeout(500 * time.Millisecond), kgo.MetadataMinAge(250 * time.Millisecond),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
-	}
+const (
+	// otherResumeLimit is the promise for the libraries that are not quick.
+	otherResumeLimit = 5 * time.Second
+	// deathLength lets a client that has resumed pause again.
+	deathLength = 8 * time.Second
 )
 
-// TestDeadMachine measures how long clients with short timeouts stall when a node's host drops all packets.
+// TestDeadMachine measures how long clients with the printed settings stall when a node's host drops all packets.
+// The nodes die in turn, so that each client loses its coordinators too.
 func TestDeadMachine(t *testing.T) {
+	testnode.NeedsNamespaces(t)
 	start := time.Now()
-	m := newMeter(t, gapPartitions, testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Hosts: true}))
-	for _, spec := range []gauge.Spec{
-		{Library: gauge.Java, Role: gauge.Producer, Settings: javaTimeouts},
-		{Library: gauge.Java, Role: gauge.Consumer, Settings: javaTimeouts},
-		{Library: gauge.Librdkafka, Role: gauge.Producer, Settings: append(librdkafkaTimeouts, gauge.Idempotence)},
-		{Library: gauge.Librdkafka, Role: gauge.Consumer, Settings: append(librdkafkaTimeouts, "fetch.wait.max.ms=100")},
-		{Library: gauge.FranzGo, Role: gauge.Producer, Options: franzTimeouts},
-		{Library: gauge.FranzGo, Role: gauge.Consumer, Options: franzTimeouts},
-	} {
-		m.add(t, spec)
-	}
-	gaps := m.disconnectNodes(t, *deadMachineRuns)
-	for _, g := range m.gauges {
-		sorted := slices.Sorted(slices.Values(gaps[g.Name]))
-		limit := resumeLimit
-		if g.Library == gauge.FranzGo && g.Role == gauge.Producer {
-			testnode.CheckDuration(t, g.Name+", usually", sorted[(len(sorted)-1)/2], resumeLimit)
-			limit = 8 * time.Second // its known fault, in docs/reference/client-libraries.md
+	pauses := map[string][]time.Duration{}
+	var last *printedCluster
+	measure := func(t *testing.T, c *printedCluster) {
+		c.startClients(t)
+		for run := range *deadMachineRuns {
+			for name, pause := range c.measureDeath(t, c.Nodes[run%len(c.Nodes)], 0) {
+				pauses[name] = append(pauses[name], pause)
+			}
 		}
-		testnode.CheckDuration(t, g.Name, slices.Max(sorted), limit)
+		c.measureDeath(t, c.Node(1), 3*printedInterval)
+		c.checkStored(t)
+		last = c
 	}
-	clientlib.ShortTimeoutResult.Write(t, start, m.listSeries(gaps))
+	t.Run("open", func(t *testing.T) { measure(t, startOpenCluster(t, false)) })
+	t.Run("secured", func(t *testing.T) { measure(t, startSecuredCluster(t)) })
+	if last != nil {
+		clientlib.ShortTimeoutResult.Write(t, start, last.listSeries(pauses))
+	}
 }
 
-// disconnectNodes returns each client's gap in each run. Every second run hits the quorum leader.
-func (m *meter) disconnectNodes(t *testing.T, runs int) map[string][]time.Duration {
-	gaps := map[string][]time.Duration{}
-	for run := range runs {
-		m.settle(t)
-		m.lookAll(t)
-		time.Sleep(5 * time.Second) // lets the clients' backoff from the last run expire
-		id := m.WaitLeader(t, testnode.Patience, -1).Leader
-		if run%2 == 0 {
-			id = id%3 + 1
-		}
-		m.lookAll(t)
-		m.Hosts.Disconnect(t, id)
-		for name, byPartition := range m.lookAll(t) {
-			gaps[name] = append(gaps[name], slices.Max(byPartition).Round(10*time.Millisecond))
-		}
-		time.Sleep(2 * time.Second) // a node that is back sooner counts as a false alarm, which raises its timeout
-		m.Hosts.Heal(t)
+// measureDeath returns each client's longest pause. Before the node dies, its responses are lost for a while, so that
+// it stores records which the producers send again.
+func (c *printedCluster) measureDeath(t *testing.T, n *testnode.Node, lossy time.Duration) map[string]time.Duration {
+	var beforeDeath time.Duration
+	if lossy > 0 {
+		dropping := time.Now()
+		restore := dropResponses(t, c.listHosts()[n.ID-1], testnode.BrokerPort)
+		time.Sleep(lossy)
+		c.Hosts.Disconnect(t, n.ID)
+		beforeDeath = time.Since(dropping)
+		restore()
+	} else {
+		c.Hosts.Disconnect(t, n.ID)
 	}
-	return gaps
+	time.Sleep(deathLength)
+	pauses := map[string]time.Duration{}
+	for _, g := range c.gauges {
+		pause := max(slices.Max(g.TakeGaps()), g.OngoingPause()) - beforeDeath
+		pauses[g.Name] = pause.Round(10 * time.Millisecond)
+		limit := otherResumeLimit
+		if isQuick(g.Library) {
+			limit = resumeLimit
+		}
+		testnode.CheckDuration(t, fmt.Sprintf("%s after the death of node %d", g.Name, n.ID), pause, limit)
+	}
+	gauge.AwaitProgress(t, beforeTimeouts-deathLength, c.gauges) // default timeouts would not free them so soon
+	c.Hosts.Heal(t)
+	c.awaitCalm(t)
+	return pauses
+}
+
+// TestPrintedSettingsAtAStart starts applications while the machine of the first broker and registry is dead.
+func TestPrintedSettingsAtAStart(t *testing.T) {
+	c := startSecuredCluster(t)
+	java, module := c.printSettings(t, gauge.Java), c.printSettings(t, gauge.Librdkafka)
+	register := clientlib.JavaProgram(t, flinkAvroLibraries(t), "Register", []string{"testdata/settings/Register.java"})
+	c.Hosts.Disconnect(t, 1)
+	defer c.Hosts.Heal(t)
+	const script = `import runpy, sys
+from confluent_kafka.schema_registry import Schema, SchemaRegistryClient
+settings = runpy.run_path(sys.argv[1])
+SchemaRegistryClient(settings["registry"]).register_schema("python-value", Schema('"string"', "AVRO"))`
+	for _, args := range [][]string{
+		{python(t, settingsPython...), "-c", script, module},
+		append(register.Args, java, "java-value"),
+	} {
+		start := time.Now()
+		// Without limits of their own, these clients wait a minute or more for the first registry.
+		c.runCommand(t, exec.Command("timeout", append([]string{"30"}, args...)...))
+		testnode.CheckDuration(t, "the first registration with "+args[0], time.Since(start), 10*time.Second)
+	}
+	subjects := c.runWeir(t, "schema", "list")
+	if !strings.Contains(subjects, "python-value") || !strings.Contains(subjects, "java-value") {
+		t.Errorf("the registry has only:\n%s", subjects)
+	}
 }

@@ -12,10 +12,13 @@
 // Confluent's serializers for Python, Go and JavaScript use the schema registry (serializers_test.go).
 // Python's and Java's also write to topics that require their schemas (required_test.go).
 //
-// `make test-resume` lets machines die under seven libraries, and `make bench-clients` measures their pauses. Both need root. To qualify
-// a release for prompts, add it to the ranges in internal/network/prompt, and run:
+// `make test-resume` lets machines die under seven libraries, and `make bench-clients` measures their pauses. Both need
+// root. TestDeadMachine and the tests named TestPrinted… give each library only what weir user settings prints.
 //
-//	make test-resume RELEASES='-java 4.4.0 -librdkafka 2.16.1'
+// Brokers prompt new releases too, so `make newest-clients` fails when a library has one that is not tested here.
+// If one misbehaves after a prompt, exempt it in internal/protocol/software/quirks.go. To try a release, run:
+//
+//	make test-resume RELEASES='-java 4.4.0 -librdkafka 2.17.0'
 //
 // HAProxy, kcat, Node.js, Maven, a C compiler and Python come with the system's packages; the libraries are installed by make interop-deps,
 // pinned to a version, below SUITES_HOME or the user's cache folder. A test whose client is missing fails and says how

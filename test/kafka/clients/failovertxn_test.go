@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/test/harness/clientlib"
 	"weir/test/harness/testnode"
 )
 
@@ -61,7 +62,7 @@ func TestKafkaJSTransactions(t *testing.T) {
 	if !testnode.Full() {
 		t.Skip("WEIR_FULL=1 runs more clients")
 	}
-	copyNumbers(t, node(t, "kafkajs_copy.js", "kafkajs", "2.2.4"))
+	copyNumbers(t, node(t, "kafkajs_copy.js", "kafkajs", clientlib.KafkaJSVersion))
 }
 
 // TestKcatTransactions: every run of kcat is one transaction. A group of one kcat reads what is committed.

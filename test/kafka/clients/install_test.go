@@ -36,7 +36,8 @@ func TestDownload(t *testing.T) {
 	python(t, pythonSerializers...) // also for test/browser/console
 	javaScriptSerializers(t)
 	flinkAvroLibraries(t)
-	node(t, "kafkajs.js", "kafkajs", "2.2.4")
+	node(t, "kafkajs.js", "kafkajs", clientlib.KafkaJSVersion)
+	springLibraries(t)
 	javaLibrary(t, "kafka-clients", javaOld)
 	javaLibrary(t, "connect-file", connectVersion)
 	for _, artifact := range []string{"kafka-clients", "kafka-streams"} {

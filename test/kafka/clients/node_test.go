@@ -3,6 +3,7 @@ package clients
 import (
 	"testing"
 
+	"weir/test/harness/clientlib"
 	"weir/test/harness/testnode"
 )
 
@@ -10,6 +11,7 @@ import (
 func TestKafkaJS(t *testing.T) {
 	together(t)
 	bothSystems(t, func(t *testing.T, n *testnode.Node) {
-		startProgram(t, n, "js", "js", node(t, "kafkajs.js", "kafkajs", "2.2.4")).live(life{protocol: "RoundRobinAssigner"})
+		program := node(t, "kafkajs.js", "kafkajs", clientlib.KafkaJSVersion)
+		startProgram(t, n, "js", "js", program).live(life{protocol: "RoundRobinAssigner"})
 	})
 }

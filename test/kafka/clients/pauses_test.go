@@ -63,7 +63,7 @@ func (c *proxiedCluster) measurePauses(t *testing.T, victim *testnode.Node) (pau
 			}
 		}
 	}
-	c.startFeed(t)
+	c.startFeed(t, recordInterval)
 	testnode.Until(t, gapPatience, "a machine that keeps up with the clients", func() error {
 		if pause := c.awaitSteady(t, gauges); pause > 2*time.Second { // kafka-go fills a batch for 1 s
 			return fmt.Errorf("a client paused for %v without a fault", pause)

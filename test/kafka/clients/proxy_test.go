@@ -1,25 +1,17 @@
 package clients
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
-
 	"weir/internal/config"
-	"weir/internal/protocol/batch"
 	"weir/internal/tool/haproxy"
 	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
@@ -28,7 +20,6 @@ import (
 const (
 	proxiedPort = 9094
 	healthPort  = 9404
-	feedTopic   = "feed"
 	// recordInterval lets 28 clients and three JVMs share two cores.
 	recordInterval = 300 * time.Millisecond
 )
@@ -98,28 +89,6 @@ func (c *proxiedCluster) startProxy(t *testing.T, configuration string) {
 		}
 		return conn.Close()
 	})
-}
-
-// startFeed writes the consumers' topic. It offers each record to every broker, so that no producer's timeout adds to their pauses.
-func (c *proxiedCluster) startFeed(t *testing.T) {
-	var work sync.WaitGroup
-	t.Cleanup(work.Wait)
-	for _, n := range c.Nodes {
-		broker := n.Client(t, kgo.MaxVersions(kversion.V3_0_0()), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())).SeedBrokers()[0]
-		work.Go(func() {
-			for tick := time.Tick(recordInterval); t.Context().Err() == nil; <-tick {
-				b := batch.NewBuilder(batch.NewOptions())
-				b.Append(time.Now().UnixMilli(), nil, strconv.AppendInt(nil, time.Now().UnixMicro(), 10), nil)
-				offer, records := kmsg.ProduceRequestTopic{Topic: feedTopic}, b.Build()
-				for p := range c.partitionCount {
-					offer.Partitions = append(offer.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: records})
-				}
-				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-				_, _ = broker.Request(ctx, &kmsg.ProduceRequest{Topics: []kmsg.ProduceRequestTopic{offer}}) // a failure shows as a pause
-				cancel()
-			}
-		})
-	}
 }
 
 // startClient starts a producer, or the only consumer of a new group.

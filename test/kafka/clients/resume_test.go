@@ -39,7 +39,7 @@ func givesUpEarly(l gauge.Library, r gauge.Role) bool {
 // TestResumeAfterPrompts qualifies releases of Java and librdkafka for prompts. The package's comment says how.
 func TestResumeAfterPrompts(t *testing.T) {
 	c := startProxiedCluster(t, testnode.Ours)
-	c.startFeed(t)
+	c.startFeed(t, recordInterval)
 	freed := []*gauge.Gauge{
 		c.startClient(t, gauge.Java, gauge.Consumer, false),
 		c.startClient(t, gauge.Librdkafka, gauge.Consumer, false),
@@ -52,7 +52,7 @@ func TestResumeAfterPrompts(t *testing.T) {
 // TestResumeBehindProxy runs all libraries behind the output of `weir cluster haproxy`.
 func TestResumeBehindProxy(t *testing.T) {
 	c := startProxiedCluster(t, testnode.Ours)
-	c.startFeed(t)
+	c.startFeed(t, recordInterval)
 	all := []*gauge.Gauge{c.startClient(t, gauge.Librdkafka, gauge.Producer, true, gauge.Idempotence)}
 	for _, l := range libraries {
 		for _, r := range []gauge.Role{gauge.Producer, gauge.Consumer} {

@@ -16,10 +16,13 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"weir/test/harness/clientlib"
 	"weir/test/harness/testnode"
 )
 
-var pythonSerializers = []string{"confluent-kafka[avro,json,protobuf]==2.16.1", "grpcio-tools==1.85.1"}
+var pythonSerializers = []string{
+	"confluent-kafka[avro,json,protobuf]==" + clientlib.LibrdkafkaVersion, "grpcio-tools==1.85.1",
+}
 
 func javaScriptSerializers(t *testing.T) *exec.Cmd {
 	return node(t, "serializers.js", "@confluentinc/schemaregistry", "1.10.1")

@@ -13,7 +13,9 @@ import (
 	"weir/test/harness/testnode"
 )
 
-var settingsPython = []string{"confluent-kafka[schemaregistry]==" + clientlib.LibrdkafkaVersion, "kafka-python==3.0.12"}
+var settingsPython = []string{
+	"confluent-kafka[schemaregistry]==" + clientlib.LibrdkafkaVersion, "kafka-python==" + clientlib.KafkaPythonVersion,
+}
 
 // TestUserSettings gives each library what weir user settings writes for it, unedited.
 func TestUserSettings(t *testing.T) {

@@ -3,7 +3,9 @@ const { Kafka } = require('kafkajs')
 const readline = require('readline')
 
 const brokers = process.argv[3].split(',')
-const kafka = new Kafka({ brokers, logCreator: () => entry => console.error(entry.log.message) })
+const file = process.argv.find(arg => arg.startsWith('file='))?.slice('file='.length)
+const settings = file ? require(file) : { kafka: { brokers } }
+const kafka = new Kafka({ ...settings.kafka, logCreator: () => entry => console.error(entry.log.message) })
 const producers = new Map() // promises, by name
 const admins = new Map()
 
@@ -38,7 +40,7 @@ async function write(verb, name, batch) {
 }
 
 async function consume(name, topics, fromBeginning) {
-  const consumer = kafka.consumer({ groupId: name })
+  const consumer = kafka.consumer({ ...settings.consumer, groupId: name })
   consumer.on(consumer.events.CRASH, ({ payload }) => {
     if (!payload.restart) say(name, 'error', payload.error)
   })

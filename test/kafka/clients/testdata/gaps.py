@@ -2,12 +2,20 @@
 import collections
 import concurrent.futures
 import os
+import runpy
 import sys
 import threading
 import time
 
 library, servers = sys.argv[1:3]
 settings = dict(arg.split('=', 1) for arg in sys.argv[3:])
+if 'file' in settings:
+    module = runpy.run_path(settings.pop('file'))
+    producer_settings, consumer_settings = module['producer'], module['consumer']
+elif library == 'librdkafka':
+    producer_settings = consumer_settings = {'bootstrap.servers': servers, **settings}
+else:
+    producer_settings = consumer_settings = {'bootstrap_servers': servers.split(',')}
 
 
 def say(*words):
@@ -17,7 +25,7 @@ def say(*words):
 
 class Librdkafka:
     def __init__(self, transactional_id):
-        config = {'bootstrap.servers': servers, **settings}
+        config = dict(producer_settings)
         if transactional_id:
             config['transactional.id'] = transactional_id
         self.client = confluent_kafka.Producer(config)
@@ -33,7 +41,7 @@ class Librdkafka:
 
     @staticmethod
     def subscribe(name, topics, from_start):
-        config = {'bootstrap.servers': servers, 'group.id': name, **settings}
+        config = {**consumer_settings, 'group.id': name}
         if from_start:
             config['auto.offset.reset'] = 'earliest'
         consumer = confluent_kafka.Consumer(config)
@@ -70,7 +78,7 @@ class LibrdkafkaMonitor:
 
 class KafkaPython:
     def __init__(self, transactional_id):
-        self.client = kafka.KafkaProducer(bootstrap_servers=servers.split(','), transactional_id=transactional_id)
+        self.client = kafka.KafkaProducer(**producer_settings, transactional_id=transactional_id)
 
     def send(self, topic, partition, key, value, done):
         sent = self.client.send(topic, value.encode(), key.encode(), partition=partition)
@@ -80,7 +88,7 @@ class KafkaPython:
     @staticmethod
     def subscribe(name, topics, from_start):
         config = {'auto_offset_reset': 'earliest'} if from_start else {}
-        return kafka.KafkaConsumer(*topics, bootstrap_servers=servers.split(','), group_id=name, **config)
+        return kafka.KafkaConsumer(*topics, **consumer_settings, group_id=name, **config)
 
     @staticmethod
     def poll(consumer):

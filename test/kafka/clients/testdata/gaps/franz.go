@@ -10,7 +10,7 @@ import (
 )
 
 func newFranzProducer(option kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(kgo.SeedBrokers(servers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), option)
+	return kgo.NewClient(kafkaOptions(kgo.RecordPartitioner(kgo.ManualPartitioner()), option)...)
 }
 
 func newFranzRecord(c command) *kgo.Record {
@@ -45,7 +45,7 @@ func openFranzTransactions(id string) (func(command) error, error) {
 
 // openFranzConsumer always reads from the start, which is this library's default.
 func openFranzConsumer(group string, topics []string, _ bool) func(context.Context) error {
-	consumer := must(kgo.NewClient(kgo.SeedBrokers(servers...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...)))
+	consumer := must(kgo.NewClient(kafkaOptions(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...))...))
 	return func(ctx context.Context) error {
 		fetches := consumer.PollFetches(ctx)
 		fetches.EachRecord(func(r *kgo.Record) { say(group, "read", r.Partition, string(r.Value), r.Offset) })
@@ -54,7 +54,7 @@ func openFranzConsumer(group string, topics []string, _ bool) func(context.Conte
 }
 
 func openFranzAdmin() (lookUp, error) {
-	admin, err := kadm.NewOptClient(kgo.SeedBrokers(servers...))
+	admin, err := kadm.NewOptClient(kafkaOptions()...)
 	if err != nil {
 		return nil, err
 	}

@@ -11,9 +11,11 @@ import (
 )
 
 func openKafkaGoProducer() (func(command), error) {
+	emitter := kafkaWriter()
+	emitter.RequiredAcks = new(kafka.Writer).RequiredAcks
 	byVerb := map[string]func(command){
-		"send": openKafkaGoWriter(kafka.RequireAll),
-		"emit": openKafkaGoWriter(new(kafka.Writer).RequiredAcks),
+		"send": openKafkaGoWriter(kafkaWriter()),
+		"emit": openKafkaGoWriter(emitter),
 	}
 	return func(c command) { byVerb[c.verb](c) }, nil
 }
@@ -23,18 +25,15 @@ func newKafkaGoTransport() *kafka.Transport {
 	return &kafka.Transport{Dial: kafka.DefaultTransport.(*kafka.Transport).Dial}
 }
 
-func openKafkaGoWriter(acks kafka.RequiredAcks) func(command) {
-	choosePartition := func(m kafka.Message, _ ...int) int { return int(m.WriterData.(command).partition) }
-	w := &kafka.Writer{
-		Addr: kafka.TCP(servers...), Async: true, AllowAutoTopicCreation: true,
-		RequiredAcks: acks,
-		Balancer:     kafka.BalancerFunc(choosePartition),
-		Transport:    newKafkaGoTransport(),
-		Completion: func(messages []kafka.Message, err error) {
-			for _, m := range messages {
-				m.WriterData.(command).report(err)
-			}
-		},
+func openKafkaGoWriter(w *kafka.Writer) func(command) {
+	w.Async, w.AllowAutoTopicCreation = true, true
+	w.Balancer = kafka.BalancerFunc(func(m kafka.Message, _ ...int) int {
+		return int(m.WriterData.(command).partition)
+	})
+	w.Completion = func(messages []kafka.Message, err error) {
+		for _, m := range messages {
+			m.WriterData.(command).report(err)
+		}
 	}
 	return func(c command) {
 		m := kafka.Message{Topic: c.topic, Key: []byte(c.key), Value: []byte(c.value), WriterData: c}
@@ -45,7 +44,8 @@ func openKafkaGoWriter(acks kafka.RequiredAcks) func(command) {
 }
 
 func openKafkaGoConsumer(group string, topics []string, fromStart bool) func(context.Context) error {
-	config := kafka.ReaderConfig{Brokers: servers, GroupID: group, GroupTopics: topics, StartOffset: kafka.LastOffset}
+	config := kafkaReaderConfig()
+	config.GroupID, config.GroupTopics, config.StartOffset = group, topics, kafka.LastOffset
 	if fromStart {
 		config.StartOffset = kafka.FirstOffset
 		config.CommitInterval = time.Second // a commit for each record would slow it down

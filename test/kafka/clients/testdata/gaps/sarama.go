@@ -8,7 +8,7 @@ import (
 )
 
 func newSaramaConfig() *sarama.Config {
-	config := sarama.NewConfig()
+	config := kafkaConfig()
 	config.Producer.Return.Successes = true
 	config.Producer.Partitioner = sarama.NewManualPartitioner
 	if retryLonger {
@@ -25,7 +25,7 @@ func newSaramaMessage(c command) *sarama.ProducerMessage {
 }
 
 func openSaramaProducer() (func(command), error) {
-	producer, err := sarama.NewAsyncProducer(servers, newSaramaConfig())
+	producer, err := sarama.NewAsyncProducer(kafkaBrokers, newSaramaConfig())
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func openSaramaTransactions(id string) (func(command) error, error) {
 	config.Producer.Idempotent = true
 	config.Producer.RequiredAcks = sarama.WaitForAll
 	config.Net.MaxOpenRequests = 1
-	producer, err := sarama.NewSyncProducer(servers, config)
+	producer, err := sarama.NewSyncProducer(kafkaBrokers, config)
 	if err != nil {
 		return nil, err
 	}
@@ -67,11 +67,11 @@ func openSaramaTransactions(id string) (func(command) error, error) {
 }
 
 func openSaramaConsumer(group string, topics []string, fromStart bool) func(context.Context) error {
-	config := sarama.NewConfig()
+	config := kafkaConfig()
 	if fromStart {
 		config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	}
-	consumer := must(sarama.NewConsumerGroup(servers, group, config))
+	consumer := must(sarama.NewConsumerGroup(kafkaBrokers, group, config))
 	return func(ctx context.Context) error { return consumer.Consume(ctx, topics, saramaHandler{group}) }
 }
 
@@ -89,7 +89,7 @@ func (h saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim s
 }
 
 func openSaramaAdmin() (lookUp, error) {
-	client, err := sarama.NewClient(servers, sarama.NewConfig())
+	client, err := sarama.NewClient(kafkaBrokers, kafkaConfig())
 	if err != nil {
 		return nil, err
 	}

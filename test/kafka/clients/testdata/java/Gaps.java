@@ -1,7 +1,10 @@
+import java.io.FileInputStream;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.Scanner;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -23,11 +26,12 @@ public class Gaps {
     static final Map<String, KafkaProducer<String, String>> producers = new ConcurrentHashMap<>();
     static final Map<String, Admin> admins = new ConcurrentHashMap<>();
 
-    public static void main(String[] args) {
+    public static void main(String[] args) throws IOException {
         settings.put("bootstrap.servers", args[1]);
         for (int i = 2; i < args.length; i++) {
             String[] setting = args[i].split("=", 2);
-            settings.put(setting[0], setting[1]);
+            if (setting[0].equals("file")) load(setting[1]);
+            else settings.put(setting[0], setting[1]);
         }
         Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
             e.printStackTrace();
@@ -41,6 +45,14 @@ public class Gaps {
             queue.execute(() -> run(words));
         }
         System.exit(0);
+    }
+
+    static void load(String path) throws IOException {
+        var file = new Properties();
+        try (var in = new FileInputStream(path)) {
+            file.load(in);
+        }
+        file.forEach((key, value) -> settings.put((String) key, value));
     }
 
     static void say(String line) {
