@@ -24,6 +24,8 @@ type CutOff struct {
 	NodeID int32
 	// PossibleSuccessors is the method of cutoff.Monitor.
 	PossibleSuccessors func() []int32
+	// LacksController is the method of lifecycle.Lifecycle.
+	LacksController func() bool
 }
 
 func (c CutOff) isSuspected() bool {

@@ -109,6 +109,7 @@ type partitionWrite struct {
 func newProduceState(p *Produce, c *Call, req *kmsg.ProduceRequest) *produceState {
 	s := &produceState{handler: p, conn: c.Conn, acks: p.chooseAcks(req), call: c, req: req}
 	s.img = p.Images.Image()
+	s.commits.Owner = c.Conn
 	s.res.Default()
 	s.res.Version = req.Version
 	partitions := countPartitions(req)
@@ -210,6 +211,10 @@ func (s *produceState) appendTopic(
 func (s *produceState) write(ctx context.Context, w *partitionWrite) {
 	if err := s.admit(w); err != nil {
 		s.fail(w.row, err)
+		return
+	}
+	if s.acks == partition.AcksAll && s.handler.CutOff.cannotCommit(w.replica) {
+		s.refuseStalled(w)
 		return
 	}
 	appended, err := s.appendBatch(ctx, w)

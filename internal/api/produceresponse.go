@@ -20,7 +20,9 @@ import (
 type commitWait struct {
 	replica *partition.Replica
 	commit  *partition.Commit
-	row     *kmsg.ProduceResponseTopicPartition
+	row     *kmsg.ProduceResponseTopicPartition // it has an error already if the batch was refused
+
+	isIdempotent bool
 }
 
 // addRow starts a partition's row. addTopic puts it into the response.
@@ -54,7 +56,8 @@ func (s *produceState) recordAppend(w *partitionWrite, a partition.Appended) {
 		w.row.BaseOffset = -1 // a message set without a whole message
 	}
 	if a.Commit != nil {
-		s.waits = append(s.waits, commitWait{replica: w.replica, commit: a.Commit, row: w.row})
+		wait := commitWait{replica: w.replica, commit: a.Commit, row: w.row, isIdempotent: w.batch.isIdempotent}
+		s.waits = append(s.waits, wait)
 	}
 }
 
@@ -149,11 +152,15 @@ func (s *produceState) describeFirstError() string {
 // although its records are in the log.
 func (s *produceState) finishResponse() wire.Response {
 	for _, w := range s.waits {
-		if !w.commit.Decided() {
+		switch {
+		case w.row.ErrorCode != 0:
+			w.replica.Forget(w.commit)
+		case !w.commit.Decided():
 			w.replica.Forget(w.commit)
 			s.fail(w.row, kerr.RequestTimedOut)
-		} else if err := w.commit.Err(); err != nil {
-			s.fail(w.row, err)
+			s.endQueuedWaits(w)
+		case w.commit.Err() != nil:
+			s.fail(w.row, w.commit.Err())
 		}
 	}
 	endpoints(s.img, s.conn.Listener(), s.leaders, func(b *image.Broker, e image.Endpoint) {

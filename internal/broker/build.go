@@ -183,7 +183,10 @@ func (b *Broker) openNetwork() error {
 	node.Gone, node.Doubted, node.Throttle = served.Gone, served.Doubted, b.replicas.LeaderThrottle()
 	node.Waits, node.Schemas = b.waits, b.schemaChecker
 	node.Ping, node.CheckMemory = b.pinger.Ping, b.checkMemory
-	node.CutOff = api.CutOff{NodeID: n.NodeID, PossibleSuccessors: b.cutOff.PossibleSuccessors}
+	node.CutOff = api.CutOff{
+		NodeID: n.NodeID, PossibleSuccessors: b.cutOff.PossibleSuccessors,
+		LacksController: func() bool { return b.lifecycle.LacksController() },
+	}
 	node.Moving = b.replicas.MovingTopics
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself
 	if err := b.openTelemetry(node); err != nil {

@@ -138,6 +138,8 @@ type Lifecycle struct {
 	ready    bool // Options.Ready has said yes; used by Run alone
 	waiting  atomic.Pointer[string]
 
+	failingSince atomic.Pointer[time.Time] // nil if the last heartbeat has succeeded
+
 	peerSeen      time.Time // since when another broker is known to serve; used by Run alone
 	portsReleased bool      // used by Run alone
 	waitLogged    time.Time // when logSessionWait last wrote a line; used by Run alone
@@ -439,18 +441,19 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 		l.leave()
 	}
 	if err != nil {
-		l.waitFor("the active controller does not respond to heartbeats: " + err.Error())
+		l.noteFailedHeartbeat("the active controller does not respond to heartbeats: " + err.Error())
 		return retryAfter, nil
 	}
 	res := r.(*kmsg.BrokerHeartbeatResponse)
 	switch err := kerr.ErrorForCode(res.ErrorCode); {
 	case err == nil:
+		l.failingSince.Store(nil)
 	case res.ErrorCode == kerr.StaleBrokerEpoch.Code || res.ErrorCode == kerr.BrokerIDNotRegistered.Code:
 		l.o.Logger.Warn("the controller no longer knows this broker epoch: registering again", "broker_epoch", req.BrokerEpoch)
 		l.phase.Store(int32(Registering))
 		return 0, nil
 	default:
-		l.waitFor("the controller refuses heartbeats: " + err.Error())
+		l.noteFailedHeartbeat("the controller refuses heartbeats: " + err.Error())
 		return retryAfter, nil
 	}
 	switch {

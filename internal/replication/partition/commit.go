@@ -7,6 +7,8 @@ import (
 
 // CommitGroup lets one goroutine wait for the commits of several appends. The zero value is ready.
 type CommitGroup struct {
+	Owner any // see FailWaitsOf
+
 	// undecided is the number of commits without an outcome, less one after Seal: only then can it become negative.
 	undecided atomic.Int32
 	done      chan struct{} // nil until the first commit is added

@@ -14,6 +14,7 @@
 //
 // A Gate can refuse writes: gate.go. Appends share their fsyncs: sync.go.
 // The writes that still wait at a planned change of leader get their result later: stepdown.go.
+// A leader may be unable to commit any: stall.go.
 //
 // A Replica has no goroutine and no timer. Who waits for something to change
 // registers a Watcher.
