@@ -28,13 +28,17 @@ const (
 // because only they bring news.
 const verdictIntervalMs = 100
 
-const textSecondRack = "without it, all in-sync replicas of some partitions would be in one rack"
+// The reasons why a slow broker is not drained.
+const (
+	textSecondRack = "without it, all in-sync replicas of some partitions would be in one rack"
+	textNotSick    = "it may merely be a weaker machine, or have more traffic than it can handle"
+)
 
 // slowState is what the controller remembers of a broker that has been slow or automatically drained.
 type slowState struct {
 	troubledMs int64 // when it was last slow, or down while drained
 	isReported bool
-	isExempt   bool // the log has said why it is not drained
+	exemption  string // why it is not drained, as the log has said
 	returnWait backoff.Delay[int64]
 }
 
@@ -60,7 +64,7 @@ func noteSlowness(ses *session, req *kmsg.BrokerHeartbeatRequest, res *Result) {
 	ses.slowness, ses.hasBadSlowness = t, err != nil
 }
 
-// watchSlowBrokers reports slow brokers, drains one if that is allowed, and returns it when it has recovered.
+// watchSlowBrokers reports slow brokers, drains a sick one if it may, and returns it when it has recovered.
 func (c *Core) watchSlowBrokers(s Step, res *Result) {
 	if c.o.RecoveredAfterMs <= 0 || s.NowMs < c.soft.nextVerdictMs {
 		return
@@ -79,15 +83,18 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 		}
 		c.noteSlow(s, v, res)
 		if mayDrain && len(drain.ListUnable(s.Image, s.Quorum.Voters)) == 0 {
-			if holdsSecondRack(s.Image, v.Broker) {
-				c.noteExempt(v.Broker, res)
-				continue
+			switch {
+			case !v.IsSick(summaries):
+				c.noteExempt(v.Broker, textNotSick, res)
+			case holdsSecondRack(s.Image, v.Broker):
+				c.noteExempt(v.Broker, textSecondRack, res)
+			default:
+				c.drainSlow(v.Broker, res)
+				mayDrain = false
 			}
-			c.drainSlow(v.Broker, res)
-			mayDrain = false
 		}
 	}
-	c.returnRecovered(s, slowness.FindSuspects(summaries), res)
+	c.returnRecovered(s, summaries, res)
 	c.forgetRecovered(s, res)
 }
 
@@ -140,12 +147,12 @@ func holdsSecondRack(img *image.Image, broker int32) bool {
 	return false
 }
 
-func (c *Core) noteExempt(broker int32, res *Result) {
+func (c *Core) noteExempt(broker int32, reason string, res *Result) {
 	state := c.soft.slowStates[broker]
-	if !state.isExempt {
-		res.Notes = append(res.Notes, fmt.Sprintf("not draining broker %d automatically: %s", broker, textSecondRack))
+	if state.exemption != reason {
+		res.Notes = append(res.Notes, fmt.Sprintf("not draining broker %d automatically: %s", broker, reason))
 	}
-	state.isExempt = true
+	state.exemption = reason
 }
 
 func (c *Core) drainSlow(broker int32, res *Result) {
@@ -161,7 +168,7 @@ func (c *Core) extendReturnWait(state *slowState) int64 {
 
 // returnRecovered ends the automatic drains of brokers that have recovered, or are needed for their racks. It also runs
 // while automatic draining is off, so that turning it off leaves no drain behind.
-func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result) {
+func (c *Core) returnRecovered(s Step, summaries map[int32]slowness.Summary, res *Result) {
 	for id, origin := range sorted.All(s.Image.Drains()) {
 		if drain.Origin(origin) != drain.Automatic {
 			continue
@@ -170,8 +177,7 @@ func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result)
 		if state.returnWait.Last() == 0 { // an earlier controller has drained it
 			c.extendReturnWait(state)
 		}
-		isSuspect := slices.ContainsFunc(suspects, func(v slowness.Verdict) bool { return v.Broker == id })
-		if isSuspect || !active(s.Image, id) {
+		if isStillDeclined(summaries, id) || !active(s.Image, id) {
 			state.troubledMs = s.NowMs
 		}
 		hasRecovered := s.NowMs-state.troubledMs >= state.returnWait.Last()
@@ -187,12 +193,20 @@ func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result)
 	}
 }
 
+// isStillDeclined lets a weaker machine return once it is as fast as it used to be. One leader's word is enough to keep
+// it out, because those that have restarted meanwhile know it only as it is now.
+func isStillDeclined(summaries map[int32]slowness.Summary, broker int32) bool {
+	return slices.ContainsFunc(slowness.FindSuspects(summaries), func(v slowness.Verdict) bool {
+		return v.Broker == broker && v.CountDeclines(summaries) > 0
+	})
+}
+
 func (c *Core) forgetRecovered(s Step, res *Result) {
 	for _, id := range slices.Sorted(maps.Keys(c.soft.slowStates)) {
 		state := c.soft.slowStates[id]
 		quietMs := s.NowMs - state.troubledMs
 		if state.isReported && quietMs >= c.o.RecoveredAfterMs {
-			state.isReported, state.isExempt = false, false
+			state.isReported, state.exemption = false, ""
 			res.Notes = append(res.Notes, fmt.Sprintf("broker %d is no longer reported as slow", id))
 		}
 		if quietMs > state.returnWait.Last()+relapseWithin*c.o.RecoveredAfterMs {

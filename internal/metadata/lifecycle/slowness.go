@@ -9,16 +9,12 @@ import (
 	"weir/internal/base/meaning"
 )
 
-// addSlowness reports to the controller which brokers this one finds slow, unless it has no opinion.
+// addSlowness reports to the controller which brokers this one finds slow, and how busy it is itself.
 func (l *Lifecycle) addSlowness(req *kmsg.BrokerHeartbeatRequest) error {
 	if l.o.Slowness == nil {
 		return nil
 	}
-	summary := l.o.Slowness()
-	if summary.IsEmpty() {
-		return nil
-	}
-	value, err := json.Marshal(summary)
+	value, err := json.Marshal(l.o.Slowness())
 	if err != nil {
 		return fmt.Errorf("encode the report on slow brokers: %w", err)
 	}

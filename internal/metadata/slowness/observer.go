@@ -2,10 +2,13 @@
 // doctor draw the verdict.
 //
 //   - observer.go: a leader compares its followers, and forms an opinion of each
-//   - verdict.go: a broker is slow if most of the leaders that have an opinion say so
+//   - decline.go: it also compares each follower with that follower's past
+//   - headroom.go: a broker compares its own traffic with the most that it has handled
+//   - verdict.go: a broker is slow if most of the leaders that have an opinion say so, and sick if it has also declined
+//     and has headroom
 //   - report.go: the evidence, and the likely cause
 //
-// Every comparison is between brokers at the same time, so a cluster that is slow as a whole has no slow broker.
+// A broker is slow only beside others at the same time, so a cluster that is slow as a whole has no slow broker.
 package slowness
 
 import (
@@ -76,6 +79,8 @@ type history struct {
 	busy         int   // windows for which it still counts as busy
 	opinion      Opinion
 	wait, others time.Duration // of the last comparison that supported the opinion
+
+	decline decline
 }
 
 // Observer forms one leader's opinions. The zero value is ready.
@@ -113,7 +118,7 @@ func (o *Observer) HasSuspect() bool {
 	return false
 }
 
-// continueHistory begins again after a restart of the broker. Its distance stays, unless it has moved.
+// continueHistory begins again after a restart of the broker. Its distance and usual wait stay, unless it has moved.
 func continueHistory(h *history, s Sample) *history {
 	next := &history{last: s, distance: -1, opinion: Unknown}
 	switch {
@@ -121,6 +126,7 @@ func continueHistory(h *history, s Sample) *history {
 		return next
 	case h.last.Epoch != s.Epoch:
 		next.distance = h.distance
+		next.decline = h.decline.restart()
 		return next
 	}
 	return h
@@ -155,6 +161,7 @@ func (h *history) compare(s Sample, all []Sample) {
 	others, isComparable := findOthersWait(s, all)
 	if !isComparable {
 		h.idle++
+		h.decline.skip()
 		if h.idle >= toForget {
 			h.slow, h.opinion = 0, Unknown
 			h.wait, h.others = 0, 0
@@ -167,6 +174,7 @@ func (h *history) compare(s Sample, all []Sample) {
 	if isSlow {
 		h.slow |= 1
 	}
+	h.decline.step(s.Wait, isSlow)
 	count := bits.OnesCount8(h.slow)
 	if count >= slowThreshold {
 		h.opinion = Slow
@@ -183,6 +191,7 @@ func (h *history) describe(s Sample) Peer {
 	if h.busy > 0 {
 		p.Opinion = Busy
 	}
+	p.HasDeclined = p.Opinion == Slow && h.decline.isCurrent()
 	if !s.HasWait && h.opinion != Slow {
 		p.WaitMs, p.OthersWaitMs = 0, 0
 	} else if h.idle > 0 && s.HasWait {

@@ -76,13 +76,13 @@ func (w *Watchdog) measureSlowness(now handover.Ticks, img *image.Image, late ti
 	if now%windowTicks != 0 {
 		return
 	}
-	for i := range samples {
-		g.findMeter(samples[i].Broker).moveTo(&samples[i])
-	}
-	own := slowness.Window{Bytes: g.served.Swap(0), Late: g.late / time.Duration(windowTicks)}
+	own := slowness.Window{Served: g.served.Swap(0), Late: g.late / time.Duration(windowTicks)}
 	g.late = 0
+	for i := range samples {
+		own.Appends += g.findMeter(samples[i].Broker).moveTo(&samples[i])
+	}
 	for _, d := range w.disks {
-		own.Bytes += d.written
+		own.Written += d.written
 		d.written = 0
 		own.Disk = max(own.Disk, d.activity.takeMeanLength())
 	}
@@ -116,7 +116,8 @@ func (w *Watchdog) renewMeters(img *image.Image) []slowness.Sample {
 	return samples
 }
 
-func (m *meter) moveTo(s *slowness.Sample) {
+// moveTo ends a window, and returns how many appends the broker has confirmed in it.
+func (m *meter) moveTo(s *slowness.Sample) (appends int64) {
 	s.Bytes = m.bytes.Swap(0)
 	s.RoundTrip = time.Duration(m.roundTrip.Swap(0))
 	m.mu.Lock()
@@ -124,5 +125,7 @@ func (m *meter) moveTo(s *slowness.Sample) {
 	if m.appends > 0 {
 		s.Wait, s.HasWait = time.Duration(m.waited/float64(m.appends)), true
 	}
+	appends = m.appends
 	m.waited, m.appends = 0, 0
+	return appends
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/metadata/drain"
 	"weir/test/harness/testnode"
 	"weir/test/harness/testseed"
 )
@@ -38,12 +38,10 @@ func TestFaultRounds(t *testing.T) {
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}), Wired: true, Faulty: true,
-		Props: map[string]string{"offsets.topic.replication.factor": "3"},
+		// A drain after the slow disk would keep the ISRs small for longer than a round waits.
+		Props: map[string]string{"offsets.topic.replication.factor": "3", drain.AutomaticKey: "false"},
 	})
 	s.Start(t)
-	// Otherwise the producer leaves a leader that is cut off only by chance. It asks one random broker for metadata
-	// after its queued requests have timed out in turn, which takes 18 s, and may ask that leader.
-	s.client = s.Client(t, append(slices.Clone(prompt), kgo.MetadataMaxAge(time.Second))...)
 	x := s.scene(t, "rounds", 6)
 	seed := testseed.First(t)
 	dice := rand.New(rand.NewPCG(seed, 0))

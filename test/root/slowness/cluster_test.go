@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/metadata/drain"
 	"weir/test/harness/drains"
 	"weir/test/harness/load"
 	"weir/test/harness/testnode"
@@ -28,19 +27,19 @@ const (
 	diskLimit  = 8 << 30 // for all nodes together
 )
 
-// cluster is three combined nodes and a fourth broker, with automatic draining.
+// cluster is three combined nodes and a fourth broker.
 type cluster struct {
 	*testnode.Cluster
 	admin *kadm.Client
 	light *load.Load
 }
 
-func newCluster(t *testing.T) *cluster {
+func newCluster(t *testing.T, hasFaultyDisks bool) *cluster {
 	return &cluster{Cluster: testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(brokers-1, testnode.Member{}), testnode.Member{Roles: testnode.BrokerOnly}),
 		Hosts:   true,
+		Faulty:  hasFaultyDisks,
 		Props: map[string]string{
-			drain.AutomaticKey:                "true",
 			"min.insync.replicas":             "2",
 			"log.initial.task.delay.ms":       "0",
 			"log.retention.check.interval.ms": "1000",
