@@ -37,6 +37,7 @@ const (
 // slowState is what the controller remembers of a broker that has been slow or automatically drained.
 type slowState struct {
 	troubledMs int64 // when it was last slow, or down while drained
+	unfitMs    int64 // when its drain was last justified; a weaker machine stays slow after that
 	isReported bool
 	exemption  string // why it is not drained, as the log has said
 	returnWait backoff.Delay[int64]
@@ -89,7 +90,7 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 			case holdsSecondRack(s.Image, v.Broker):
 				c.noteExempt(v.Broker, textSecondRack, res)
 			default:
-				c.drainSlow(v.Broker, res)
+				c.drainSlow(s, v.Broker, res)
 				mayDrain = false
 			}
 		}
@@ -110,7 +111,7 @@ func (c *Core) drainsAutomatically(img *image.Image) bool {
 // ensureSlowState returns the state of a broker, which it creates if there is none.
 func (c *Core) ensureSlowState(broker int32, nowMs int64) *slowState {
 	if c.soft.slowStates[broker] == nil {
-		c.soft.slowStates[broker] = &slowState{troubledMs: nowMs}
+		c.soft.slowStates[broker] = &slowState{troubledMs: nowMs, unfitMs: nowMs}
 	}
 	return c.soft.slowStates[broker]
 }
@@ -155,11 +156,13 @@ func (c *Core) noteExempt(broker int32, reason string, res *Result) {
 	state.exemption = reason
 }
 
-func (c *Core) drainSlow(broker int32, res *Result) {
-	waitMs := c.extendReturnWait(c.soft.slowStates[broker])
+func (c *Core) drainSlow(s Step, broker int32, res *Result) {
+	state := c.soft.slowStates[broker]
+	state.unfitMs = s.NowMs
+	waitMs := c.extendReturnWait(state)
 	res.Records = append(res.Records, drainRecord(broker, new(string(drain.Automatic))))
 	res.Notes = append(res.Notes, fmt.Sprintf(
-		"draining broker %d automatically, until it has not been slow for %d s", broker, waitMs/1000))
+		"draining broker %d automatically, until it has been as fast as usual for %d s", broker, waitMs/1000))
 }
 
 func (c *Core) extendReturnWait(state *slowState) int64 {
@@ -178,9 +181,9 @@ func (c *Core) returnRecovered(s Step, summaries map[int32]slowness.Summary, res
 			c.extendReturnWait(state)
 		}
 		if isStillDeclined(summaries, id) || !active(s.Image, id) {
-			state.troubledMs = s.NowMs
+			state.troubledMs, state.unfitMs = s.NowMs, s.NowMs
 		}
-		hasRecovered := s.NowMs-state.troubledMs >= state.returnWait.Last()
+		hasRecovered := s.NowMs-state.unfitMs >= state.returnWait.Last()
 		if !hasRecovered && !holdsSecondRack(s.Image, id) {
 			continue
 		}
