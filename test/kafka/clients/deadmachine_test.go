@@ -55,14 +55,14 @@ func (c *printedCluster) measureDeath(t *testing.T, n *testnode.Node, lossy time
 	if lossy > 0 {
 		dropping := time.Now()
 		restore := dropResponses(t, c.listHosts()[n.ID-1], testnode.BrokerPort)
-		time.Sleep(lossy)
+		time.Sleep(lossy) // the node stores records whose acknowledgements are lost
 		c.Hosts.Disconnect(t, n.ID)
 		beforeDeath = time.Since(dropping)
 		restore()
 	} else {
 		c.Hosts.Disconnect(t, n.ID)
 	}
-	time.Sleep(deathLength)
+	time.Sleep(deathLength) // this is the fault
 	pauses := map[string]time.Duration{}
 	for _, g := range c.gauges {
 		pause := max(slices.Max(g.TakeGaps()), g.OngoingPause()) - beforeDeath

@@ -23,7 +23,7 @@ func TestPrintedSettingsBesideTrouble(t *testing.T) {
 	t.Run("a full quota", func(t *testing.T) {
 		c.runWeir(t, "quota", "set", "--client-id", "test", "producer_byte_rate=1GB", "consumer_byte_rate=1GB")
 		c.runWeir(t, "quota", "set", "--default-client-id", "--yes", "producer_byte_rate=300", "consumer_byte_rate=300")
-		time.Sleep(troubleLength)
+		time.Sleep(troubleLength) // this is the fault
 		c.runWeir(t, "quota", "unset", "--default-client-id", "producer_byte_rate", "consumer_byte_rate")
 		if longest := c.finishTrouble(t); longest < 2*time.Second {
 			t.Errorf("the quota held up no client for more than %v", longest)
@@ -45,7 +45,7 @@ func (c *printedCluster) slowDisks(t *testing.T, delay string, nodes ...int32) {
 	for _, id := range nodes {
 		c.Node(id).Faults(t, "sync * "+delay, "write * "+delay)
 	}
-	time.Sleep(troubleLength)
+	time.Sleep(troubleLength) // this is the fault
 	for _, id := range nodes {
 		c.Node(id).Faults(t)
 	}
