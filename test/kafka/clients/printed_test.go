@@ -59,6 +59,7 @@ type printedCluster struct {
 }
 
 func newPrintedCluster(t *testing.T, faulty bool) *printedCluster {
+	dir := testnode.TempDir(t) // comes first, so that it is removed after the nodes have stopped
 	cluster := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}), Hosts: true, Faulty: faulty,
 		Unset: []string{
@@ -66,7 +67,7 @@ func newPrintedCluster(t *testing.T, faulty bool) *printedCluster {
 			"transaction.state.log.min.isr", "group.initial.rebalance.delay.ms",
 		},
 	})
-	c := &printedCluster{meter: &meter{Cluster: cluster, partitionCount: printedPartitions}, dir: testnode.TempDir(t)}
+	c := &printedCluster{meter: &meter{Cluster: cluster, partitionCount: printedPartitions}, dir: dir}
 	c.env = []string{"WEIR_CONFIG_DIR=" + filepath.Join(c.dir, "profiles")}
 	for _, n := range c.Nodes {
 		c.addrs = append(c.addrs, n.Addr)
