@@ -70,7 +70,9 @@ type produceState struct {
 	verified map[*kmsg.ProduceRequestTopicPartition]*verified // the transactional batches, unless isUnverified
 
 	registry     confirmedRegistry
-	isUnverified bool // a setting waives the verification of transactions
+	isUnverified bool      // a setting waives the verification of transactions
+	isAbandoned  bool      // the request has ended while a batch waited for its check, and the others would wait in turn
+	stallEnd     time.Time // see awaitEndOfStall
 
 	res kmsg.ProduceResponse
 	// rows backs the partitions of all of res.Topics. It never outgrows its capacity, so pointers to rows stay valid.
@@ -193,7 +195,7 @@ func (s *produceState) appendTopic(
 			continue
 		}
 		// After a wait for a hung disk, the rest of the request would follow the client's newer records.
-		if s.conn.Severed() {
+		if s.conn.Severed() || s.isAbandoned {
 			err = kerr.RequestTimedOut
 		}
 		w := partitionWrite{topic: topic, part: part, batch: identifyBatch(t, part), row: s.addRow(part.Partition)}
@@ -214,11 +216,15 @@ func (s *produceState) write(ctx context.Context, w *partitionWrite) {
 		return
 	}
 	if s.acks == partition.AcksAll && s.handler.CutOff.cannotCommit(w.replica) {
-		s.refuseStalled(w)
-		return
+		hasEnded := s.awaitEndOfStall(ctx, w.replica)
+		if !hasEnded {
+			s.refuseStalled(w)
+			return
+		}
 	}
 	appended, err := s.appendBatch(ctx, w)
 	if err != nil {
+		s.isAbandoned = errors.Is(err, context.Canceled)
 		s.recordRefusal(w, err)
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 
+	"weir/internal/base/pace"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
 	"weir/internal/protocol/batch"
@@ -21,7 +22,7 @@ func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (part
 	}
 	// A producer with acks=0 may close its connection as soon as it has sent, and never sends a batch again.
 	if s.acks != partition.AcksNone {
-		request.Wanted = keepTimerRunning(ctx)
+		request.Wanted = unbilledWaits{keepTimerRunning(ctx), s.conn}
 	}
 	if s.acks == partition.AcksAll {
 		request.Commits = &s.commits
@@ -45,6 +46,12 @@ func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (part
 		return partition.Appended{}, err
 	}
 	return s.appendChecked(ctx, w, request)
+}
+
+// unbilledWaits keeps the wait for a turn from counting against the client's quota.
+type unbilledWaits struct {
+	context.Context
+	pace.Pauser
 }
 
 // keepTimerRunning returns a context whose waits do not stop the request's timer, so that the costly check after one

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"testing"
 	"testing/synctest"
@@ -13,10 +14,14 @@ import (
 	"weir/internal/protocol/batch"
 )
 
-// produceBehindACheck sends a compressed batch while another check has the topic's only turn for a minute.
-func (r *rig) produceBehindACheck(ctx context.Context, acks int16) (errorCode int16) {
+// produceBehindACheck sends a compressed batch while another check has the topic's only turn for a minute. The
+// request goes to partition 0 and to any more.
+func (r *rig) produceBehindACheck(ctx context.Context, acks int16, more ...int32) (errorCode int16) {
 	pool := r.replica(0).Buffers()
 	pool.Turns = pace.NewTurns(r.clock, 1)
+	for _, p := range more {
+		r.replica(p).Buffers().Turns = pool.Turns
+	}
 	var costly pace.Turn
 	if err := costly.Take(ctx, pool.Turns, "t"); err != nil {
 		r.Fatal(err)
@@ -26,8 +31,10 @@ func (r *rig) produceBehindACheck(ctx context.Context, acks int16) (errorCode in
 	o.Codec = batch.Gzip
 	b := batch.NewBuilder(o)
 	b.Append(1000, nil, []byte("v"), nil)
-	req := produceRequest(acks, 0)
-	req.Topics[0].Partitions[0].Records = b.Build()
+	req, records := produceRequest(acks, append([]int32{0}, more...)...), b.Build()
+	for i := range req.Topics[0].Partitions {
+		req.Topics[0].Partitions[i].Records = bytes.Clone(records)
+	}
 	res := r.produce(ctx, req)
 	if acks == 0 {
 		return 0
@@ -59,6 +66,19 @@ func TestCheckAfterAWaitCountsAsWork(t *testing.T) {
 		code := r.produceBehindACheck(timer, 1)
 		if work := timer.Stop(); code != 0 || work < time.Minute {
 			t.Errorf("got the code %d, and the timer has stopped after %v", code, work)
+		}
+	})
+}
+
+func TestEndedRequestWaitsForOnlyOneOfItsPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 4, 1)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		began := time.Now()
+		code := r.produceBehindACheck(ctx, -1, 1, 2, 3)
+		if took := time.Since(began); code != kerr.RequestTimedOut.Code || took != time.Second {
+			t.Errorf("got the code %d after %v", code, took)
 		}
 	})
 }

@@ -20,7 +20,7 @@ import (
 type commitWait struct {
 	replica *partition.Replica
 	commit  *partition.Commit
-	row     *kmsg.ProduceResponseTopicPartition // it has an error already if the batch was refused
+	row     *kmsg.ProduceResponseTopicPartition
 
 	isIdempotent bool
 }
@@ -153,8 +153,6 @@ func (s *produceState) describeFirstError() string {
 func (s *produceState) finishResponse() wire.Response {
 	for _, w := range s.waits {
 		switch {
-		case w.row.ErrorCode != 0:
-			w.replica.Forget(w.commit)
 		case !w.commit.Decided():
 			w.replica.Forget(w.commit)
 			s.fail(w.row, kerr.RequestTimedOut)

@@ -1,8 +1,12 @@
 package api
 
 import (
+	"context"
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/clock"
 	"weir/internal/protocol/software"
 	"weir/internal/replication/partition"
 )
@@ -10,26 +14,41 @@ import (
 // A leader that has lost both a follower and the controller can commit nothing. If it went on appending, each retry of
 // a producer without idempotence would add a copy, and the end of the outage would commit them all.
 
-const textCannotCommit = "The write was not stored, because the leader reaches neither the controller " +
+// stallPoll is how often a held write looks whether the stall has ended.
+const stallPoll = 100 * time.Millisecond
+
+const textCannotCommit = "This attempt was not stored, because the leader reaches neither the controller " +
 	"nor all in-sync replicas."
 
 func (c CutOff) cannotCommit(r *partition.Replica) bool {
 	return c.LacksController != nil && c.LacksController() && r.IsStalled()
 }
 
-// refuseStalled fills the row of a batch that cannot be committed. For most clients the response then waits, as it
-// would have done after an append. A quick refusal would use up the retries of some. It would keep others from the
-// timeout after which they stop asking this broker for metadata, and this broker knows of no successor.
+// awaitEndOfStall holds a write while its leader cannot commit, and reports whether it may then be appended. The wait
+// holds the connection, so a stall that ends in time reorders nothing. A quick refusal would use up the retries of some
+// clients, and others ask another broker for metadata only after a timeout.
+func (s *produceState) awaitEndOfStall(ctx context.Context, r *partition.Replica) bool {
+	if s.asksAnyBroker() {
+		return false
+	}
+	c := s.handler.Clock
+	if s.stallEnd.IsZero() {
+		s.stallEnd = c.Now().Add(produceTimeout(s.req))
+	}
+	s.notifyWatchers() // the request's earlier partitions need not wait
+	for ctx.Err() == nil && c.Now().Before(s.stallEnd) {
+		if !s.handler.CutOff.cannotCommit(r) {
+			return true
+		}
+		clock.Sleep(ctx, c, stallPoll)
+	}
+	return false
+}
+
 func (s *produceState) refuseStalled(w *partitionWrite) {
 	w.replica.Stats().FailedProduce.Add(1)
 	s.fail(w.row, kerr.NotLeaderForPartition)
 	w.row.ErrorMessage = new(textCannotCommit)
-	if s.asksAnyBroker() {
-		return
-	}
-	if progress := w.replica.WatchProgress(&s.commits); progress != nil {
-		s.waits = append(s.waits, commitWait{replica: w.replica, commit: progress, row: w.row})
-	}
 }
 
 // endQueuedWaits follows a write that has timed out. The connection's later writes would each wait as long again.

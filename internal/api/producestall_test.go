@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,22 +71,33 @@ func TestStalledLeaderStoresNoRetry(t *testing.T) {
 			r.stall()
 			call := r.connect(library)
 			for _, acks := range []int16{1, -1} {
-				held := r.pending(r.send(call, acks, 0))
-				if wake.IsClosed(held.Done) {
-					t.Fatalf("%q is refused before its timeout", library)
+				began := time.Now()
+				r.expect(r.send(call, acks, 0), kerr.NotLeaderForPartition, 1)
+				if took := time.Since(began); took < produceTimeout(produceRequest(acks, 0)) {
+					t.Fatalf("%q is refused after %v", library, took)
 				}
-				r.expect(held.Finish(), kerr.NotLeaderForPartition, 1)
 			}
 
+			time.AfterFunc(time.Millisecond, func() { r.follow(0, 1) }) // the controller is still away
 			held := r.pending(r.send(call, -1, 0))
-			r.follow(0, 1) // the controller is still away
-			<-held.Done
-			r.expect(held.Finish(), kerr.NotLeaderForPartition, 1)
-			retry := r.pending(r.send(call, -1, 0))
 			r.follow(0, 2)
-			r.expect(retry.Finish(), nil, 2)
+			r.expect(held.Finish(), nil, 2)
 		})
 	}
+}
+
+func TestHeldWriteIsDroppedWithItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newStallRig(t)
+		r.stall()
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Millisecond, func() {
+			r.follow(0, 1)
+			cancel()
+		})
+		res := r.handler.Handle(ctx, r.connect("librdkafka"), produceRequest(-1, 0))
+		r.expect(res, kerr.NotLeaderForPartition, 1)
+	})
 }
 
 func TestStalledLeaderRefusesACrowdOfFranzGoAtOnce(t *testing.T) {

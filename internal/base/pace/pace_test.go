@@ -139,3 +139,26 @@ func TestOnlyALongWaitEndsWithItsContext(t *testing.T) {
 		})
 	}
 }
+
+type timedContext struct {
+	context.Context
+	paused time.Duration
+}
+
+func (c *timedContext) Pause(wait func()) {
+	began := time.Now()
+	wait()
+	c.paused += time.Since(began)
+}
+
+func TestOwnerOfTheContextLearnsOfTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		turns, ctx := NewTurns(clock.System{}, 1), &timedContext{Context: t.Context()}
+		time.AfterFunc(time.Minute, mustTake(t, turns, "t").End)
+		var turn Turn
+		err := turn.Take(ctx, turns, "t")
+		if err != nil || ctx.paused != time.Minute {
+			t.Errorf("paused for %v: %v", ctx.paused, err)
+		}
+	})
+}

@@ -31,6 +31,9 @@ type queue struct {
 	waiters  []chan struct{}
 }
 
+// Pauser is implemented by a context whose owner times its work, and wants the wait for a turn left out.
+type Pauser interface{ Pause(wait func()) }
+
 // NewTurns returns the turns of a node with that many cores.
 func NewTurns(c clock.Clock, cores int) *Turns {
 	return &Turns{clock: c, cores: max(cores, 1), yield: yieldCore, topics: map[string]queue{}}
@@ -42,8 +45,15 @@ func (t *Turns) take(ctx context.Context, topic string) error {
 	if granted == nil {
 		return nil
 	}
-	clock.WaitAtMost(context.WithoutCancel(ctx), t.clock, granted, patience)
-	clock.Wait(ctx, t.clock, granted)
+	wait := func() {
+		clock.WaitAtMost(context.WithoutCancel(ctx), t.clock, granted, patience)
+		clock.Wait(ctx, t.clock, granted)
+	}
+	if pauser, ok := ctx.(Pauser); ok {
+		pauser.Pause(wait)
+	} else {
+		wait()
+	}
 	wasWaiting := t.withdraw(topic, granted)
 	if wasWaiting {
 		return ctx.Err()
