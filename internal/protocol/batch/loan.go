@@ -24,6 +24,12 @@ func (s share) covers(other share) bool {
 	return s.buffer >= other.buffer && s.working >= other.working
 }
 
+// scaleTo raises both parts alike, until they add up to a total that is no less than theirs.
+func (s share) scaleTo(total int) share {
+	buffer := int(int64(s.buffer) * int64(total) / int64(max(s.total(), 1)))
+	return share{buffer: buffer, working: total - buffer}
+}
+
 // reserve borrows the memory for a record of that size and for its inspection. Bytes that were taken become invalid.
 // After ErrNoMemory nothing has changed.
 func (win *window) reserve(size, working int) error {
@@ -46,8 +52,10 @@ func (win *window) reserve(size, working int) error {
 	switch {
 	case readerBytes+needed.total() > most:
 		return errNoMemory(readerBytes+needed.total(), most)
-	case readerBytes+wanted.total() > most:
+	case readerBytes+wanted.total() > most && win.src == nil: // the cost of the reader is not known yet
 		return win.reopen(needed)
+	case readerBytes+wanted.total() > most:
+		return win.reopen(needed.scaleTo(most - readerBytes))
 	case win.src == nil:
 		return win.reopen(wanted)
 	}

@@ -345,3 +345,18 @@ func TestLargeRecordsLeaveNoGarbage(t *testing.T) {
 		t.Errorf("%d MiB were allocated for records that fit into one buffer of 32 MiB", allocated)
 	}
 }
+
+func TestGrowingRecordsNearTheLimitAreInflatedOnce(t *testing.T) {
+	pool, in := newLimitedPool(8*mib), new(wholeInspector)
+	pool.MaxCheckBytes = 3 * mib
+	var sizes []int
+	for i := range 20 {
+		sizes = append(sizes, mib+1+i)
+	}
+	b, want := buildSizes(Gzip, sizes...)
+	err := pool.check("t", b, in)
+	inflated := in.pacer.Spent() * pace.BytesPerStep
+	if err != nil || !slices.Equal(in.sums, want) || inflated > 2*len(sizes)*mib {
+		t.Errorf("inflated %d MiB for %d records: %v", inflated/mib, len(in.sums), err)
+	}
+}

@@ -17,7 +17,7 @@ const (
 
 // window reads compressed records as a stream through a small buffer. loan.go has the memory for larger records.
 type window struct {
-	src    *compress.Reader // between reset and release
+	src    *compress.Reader // between open and release
 	source source
 	read   int // bytes that src has yielded
 	buf    []byte
