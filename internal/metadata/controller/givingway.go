@@ -48,25 +48,20 @@ func (c *Core) keepsLeader(img *image.Image, p *image.Partition) bool {
 }
 
 // reviewLeaders runs at a heartbeat of an unfenced broker, which had the given stance before it. If it is unwilling,
-// a successor may have joined one of its ISRs. If it has become willing, a reassignment or an unwilling leader may
-// have waited for it.
+// a successor may have joined one of its ISRs. If it has become willing, a reassignment may have waited for it.
 func (c *Core) reviewLeaders(img *image.Image, broker int32, before standing.Stance) []records.Versioned {
 	if before == standing.Willing && c.getStance(broker) == standing.Willing {
 		return nil
 	}
 	var affected []image.PartitionID
-	awaitsSuccessor := false
 	for id, p := range c.chooseReviewed(img, broker) {
 		if p.Leader == image.NoLeader || !slices.Contains(p.Replicas, broker) {
 			continue
 		}
-		givesWay := c.givesWay(img, p.Leader, p.ISR)
-		if givesWay || p.IsReassigning() {
+		if c.givesWay(img, p.Leader, p.ISR) || p.IsReassigning() {
 			affected = append(affected, id)
 		}
-		awaitsSuccessor = awaitsSuccessor || p.Leader == broker && len(p.ISR) > 1 && !givesWay
 	}
-	c.soft.brokers[broker].awaitsSuccessor = awaitsSuccessor && c.getStance(broker) == standing.Unwilling
 	if len(affected) == 0 {
 		return nil
 	}
@@ -74,15 +69,11 @@ func (c *Core) reviewLeaders(img *image.Image, broker int32, before standing.Sta
 }
 
 // chooseReviewed returns partitions that include all those which a broker's stance can change. A new controller hears
-// every stance for the first time, and must not visit every replica of the cluster for that.
+// every stance for the first time, and must not visit every replica of the cluster for that. An unwilling leader
+// finds a new successor at its own next heartbeat.
 func (c *Core) chooseReviewed(img *image.Image, broker int32) iter.Seq2[image.PartitionID, *image.Partition] {
 	if c.getStance(broker) == standing.Unwilling || img.NumReplicasOn(broker) < img.NumReassigning() {
 		return img.PartitionsOn(broker)
-	}
-	for _, ses := range c.soft.brokers {
-		if ses.awaitsSuccessor && !ses.fenced {
-			return img.PartitionsOn(broker)
-		}
 	}
 	return img.Reassigning()
 }

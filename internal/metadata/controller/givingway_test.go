@@ -55,10 +55,10 @@ func TestWhoLeadsBesideABrokerWithoutKeys(t *testing.T) {
 			[]string{"create t assign0=(1,2)", "isr t-0 isr=1", lack, "isr t-0 isr=(1,2)", lack}, 2, []int32{1, 2},
 		},
 		"a successor gets its keys": {
-			[]string{allLack, "create t assign0=(1,2)", allLack, "heartbeat brokers=2"}, 2, []int32{1, 2},
+			[]string{allLack, "create t assign0=(1,2)", allLack, "heartbeat brokers=2", lack}, 2, []int32{1, 2},
 		},
 		"a new controller hears the leader first": {
-			[]string{allLack, "create t assign0=(1,2)", "failover", lack, "heartbeat brokers=2"}, 2, []int32{1, 2},
+			[]string{allLack, "create t assign0=(1,2)", "failover", lack, "heartbeat brokers=2", lack}, 2, []int32{1, 2},
 		},
 		"a new controller hears the successor first": {
 			[]string{allLack, "create t assign0=(1,2)", "failover", "heartbeat brokers=2", lack}, 2, []int32{1, 2},
@@ -113,7 +113,7 @@ func TestWillingBrokerIsReviewedOnlyWhereThatCanMatter(t *testing.T) {
 		"a move":                           {[]string{"reassign t-1 to=(3,2)", "failover"}, 1},
 		"an unwilling broker has given up": {[]string{lack, "failover", lack}, 0},
 		"it leads only alone":              {[]string{"create u assign0=1", lack, "failover", lack}, 0},
-		"it awaits a successor":            {[]string{"failover", lack}, 3},
+		"it awaits a successor":            {[]string{"failover", lack}, 0},
 		"it has just found one":            {[]string{"heartbeat brokers=2", lack}, 0},
 		"it has become willing":            {[]string{"failover", lack, "heartbeat brokers=1"}, 0},
 	} {

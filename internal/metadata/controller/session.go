@@ -25,9 +25,6 @@ type session struct {
 	returnWaitMs   int64 // the wait, doubled while the broker keeps dying
 	diedMs         int64 // when its session last ended without its consent, in this epoch or an earlier one; 0: never
 
-	// awaitsSuccessor says that it is unwilling, and at its last heartbeat led an ISR in which nobody was willing.
-	awaitsSuccessor bool
-
 	declines map[image.PartitionID]decline
 
 	slowness       slowness.Summary // of its last heartbeat
