@@ -75,6 +75,7 @@ var known = []struct {
 	{named("kgo"), FranzGo, TracksEpochs | NeedsNotLeaderCode | ValidatesWithOldEpoch},
 	{named("sarama"), Sarama, RefreshesRarely | HasFewRetries},
 	{named("kafka-python"), KafkaPython, 0},
+	{between(release{3, 0}, anyLater, "kafka-python"), KafkaPython, RefreshesOnFetchError},
 	{named(""), Other, Unnamed},
 }
 

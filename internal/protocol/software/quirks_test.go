@@ -21,6 +21,7 @@ func TestKnownSoftware(t *testing.T) {
 		{"kgo", "1.20.0", FranzGo, TracksEpochs | NeedsNotLeaderCode | ValidatesWithOldEpoch},
 		{"sarama", "1.61.1", Sarama, RefreshesRarely | HasFewRetries},
 		{"kafka-python", "2.2.0", KafkaPython, 0},
+		{"kafka-python", "3.0.13", KafkaPython, RefreshesOnFetchError},
 		{"unheard-of", "4.3.1", Other, 0},
 		{"", "", Other, Unnamed},
 	} {
