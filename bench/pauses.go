@@ -54,7 +54,6 @@ Apache Kafka's three JVMs share two cores with the clients, which can lengthen i
 ## Short timeouts
 
 For a dead machine, [short timeouts](../use/clients.md#fail-over-quickly) can replace the proxy.
-franz-go [sometimes waits longer](client-libraries.md#known-client-faults).
 %s
 ## Losing a site
 

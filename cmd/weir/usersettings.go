@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -47,7 +48,7 @@ says where it is, and checks it by a login. Without a USER, the output has no lo
 	f.StringVar((*string)(&r.Library), "client", "", "the `library`: "+strings.Join(libraries, ", "))
 	f.StringVar(&r.File, "file", "", "write a new `file` that only you can read, instead of standard output")
 	f.DurationVar(&r.Timeout, "request-timeout", clientsettings.MinTimeout,
-		"the `time` in which a request must cross the link; raise it for a slow one, and all timeouts follow")
+		"the `time` in which a request must cross the link, from 1s to 30s; all timeouts follow it")
 	complete := cobra.FixedCompletions(libraries, cobra.ShellCompDirectiveNoFileComp)
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("client", complete))
 	cmd.Args = cobra.MatchAll(arguments(0, 1), func(cmd *cobra.Command, args []string) error {
@@ -58,6 +59,10 @@ says where it is, and checks it by a login. Without a USER, the output has no lo
 		case r.Timeout < clientsettings.MinTimeout || r.Timeout > clientsettings.MaxTimeout:
 			return fmt.Errorf("--request-timeout must be from %v to %v",
 				clientsettings.MinTimeout, clientsettings.MaxTimeout)
+		case r.File == "-":
+			return errors.New("leave out --file to write to standard output")
+		case slices.Contains([]string{".yml", ".yaml"}, filepath.Ext(r.File)):
+			return errors.New("no library's settings are YAML; for Spring Boot, import a .properties file")
 		case slices.Contains(args, ""):
 			return errors.New("USER is empty")
 		case hasPassword && len(args) == 0:

@@ -33,9 +33,9 @@ func (s settings) addJavaTrust(properties client.Properties, prefix string) {
 func (s settings) javaCommon() client.Properties {
 	properties := s.javaConnection()
 	properties["request.timeout.ms"] = s.Millis(1)
+	// This doubles after each failure. Its maximum stays at the default, because the setup includes TLS and the login,
+	// which can take many seconds in a JVM that has just started.
 	properties["socket.connection.setup.timeout.ms"] = s.Millis(0.5)
-	// The setup includes TLS and the login, which are slow in a JVM that has just started.
-	properties["socket.connection.setup.timeout.max.ms"] = s.Millis(2)
 	if s.Registry == nil {
 		return properties
 	}
