@@ -83,11 +83,15 @@ func ACLMistakes(e acl.Entry, askForPrefix string) []string {
 	case kind == "Group":
 		out = append(out, "a group's ACL matches only OAuth logins at Weir brokers with "+config.KeyGroupsClaim)
 	}
-	_, isAddress := acl.ParseHost(e.Host)
+	address, isAddress := acl.ParseHost(e.Host)
 	_, errRange := acl.ParseRange(e.Host)
 	if e.Host != acl.Wildcard && errRange != nil && !isAddress {
 		const advice = "write *, a CIDR range, or an address such as 10.0.0.1 or 2001:db8::1"
 		out = append(out, fmt.Sprintf("host %q matches no client: %s", e.Host, advice))
+	}
+	if isAddress && acl.FormatHost(address) != e.Host {
+		const text = "host %q matches no client at Apache Kafka before 4.4.1 or Weir before 0.10; write %s"
+		out = append(out, fmt.Sprintf(text, e.Host, acl.FormatHost(address)))
 	}
 	return out
 }

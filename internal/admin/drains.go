@@ -86,7 +86,8 @@ func decodeDrains(row kmsg.DescribeConfigsResponseResource) (Drains, error) {
 	if !isSupported {
 		return Drains{}, nil
 	}
-	d := Drains{Supported: true, Automatic: config.IsTrue(values[drain.AutomaticKey]), rackSettings: values}
+	automatic, isSet := values[drain.AutomaticKey] // a broker leaves out the default, which is true
+	d := Drains{Supported: true, Automatic: !isSet || config.IsTrue(automatic), rackSettings: values}
 	if err := json.Unmarshal([]byte(report), &d.Report); err != nil {
 		return Drains{}, fmt.Errorf("%s: %w", drain.ReportKey, err)
 	}

@@ -32,6 +32,10 @@ func (c *Client) retryLimit(node int32, key kmsg.Key, err error) time.Duration {
 		!served && isUnreachable(err) && (len(c.seeds) == 1 || errors.As(err, new(noServerError))):
 		return 0
 	case node == Routed && isCoordinatorChange(err),
+		// A new leader knows its end only when its followers have fetched.
+		node == Routed && key == kmsg.ListOffsets && errors.Is(err, kerr.OffsetNotAvailable),
+		// The library does not follow this request's leader, and nothing has been sent.
+		node == Routed && key == kmsg.WriteTxnMarkers && isUnreachable(err),
 		key == kmsg.InitProducerID && errors.Is(err, kerr.ConcurrentTransactions),               // until the markers of the abort are written
 		node == Routed && served && isBootstrapDown(err) && !errors.As(err, new(noServerError)): // its roles will move to other nodes
 		return failover

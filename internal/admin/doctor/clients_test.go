@@ -23,13 +23,13 @@ func TestTimeoutsOfLibrariesNeedTheClientsFlag(t *testing.T) {
 			return err
 		}
 		out := testnode.Weir(t, "", "doctor", "-b", n.Addr, "--clients")
-		if !strings.Contains(out.Stdout, "ProduceRequestTimeout") {
+		if !strings.Contains(out.Stdout, "--client franz-go") {
 			return fmt.Errorf("%+v", out)
 		}
 		return nil
 	})
 	out := testnode.Weir(t, "", "doctor", "-b", n.Addr)
-	if out.Stdout == "" || strings.Contains(out.Stdout, "ProduceRequestTimeout") {
+	if out.Stdout == "" || strings.Contains(out.Stdout, "--client franz-go") {
 		t.Errorf("without the flag: %+v", out)
 	}
 }

@@ -25,13 +25,21 @@ type idState = kmsg.DescribeTransactionsResponseTransactionState
 // Terminate takes a transactional id over, as a new producer would: its coordinator aborts what is open and fences the
 // old one.
 func Terminate(ctx context.Context, c *client.Client, id string) error {
+	err := takeOver(ctx, c, id, terminateTimeoutMs)
+	if errors.Is(err, kerr.InvalidTransactionTimeout) { // the refusal has changed nothing
+		return takeOver(ctx, c, id, 1)
+	}
+	return err
+}
+
+func takeOver(ctx context.Context, c *client.Client, id string, timeoutMs int32) error {
 	before, err := Describe(ctx, c, []string{id})
 	isHidden := errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, kerr.TransactionalIDAuthorizationFailed)
 	if err != nil && !isHidden {
 		return err
 	}
 	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID, req.TransactionTimeoutMillis = &id, terminateTimeoutMs
+	req.TransactionalID, req.TransactionTimeoutMillis = &id, timeoutMs
 	err = c.ChangeTransaction(ctx, "fenceProducer", id, req, func(mayBeApplied bool) (bool, error) {
 		if isHidden {
 			return false, refuseIf(mayBeApplied)

@@ -77,6 +77,9 @@ func TestTerminateFencesNoSuccessor(t *testing.T) {
 		"a successor may be at work": {
 			stages: []stage{{"Empty", 5, slow}, {"Ongoing", 7, nil}}, inits: 1, failure: unknown,
 		},
+		"a low limit on timeouts": {
+			stages: []stage{{"Empty", 5, kerr.InvalidTransactionTimeout}, {"Empty", 5, nil}}, inits: 2,
+		},
 		"a hidden abort":       {stages: []stage{{"", 0, busy}, {"", 0, nil}}, isHidden: true, inits: 2},
 		"a hidden slow commit": {stages: []stage{{"", 0, slow}}, isHidden: true, inits: 1, failure: unknown},
 	} {

@@ -35,7 +35,7 @@ func TestLikelyMistakes(t *testing.T) {
 		{"t", "User:a,User:b", "*"}:               "one principal",
 		{"t", "User:a", "localhost"}:              "matches no client",
 		{"t", "User:a", "10.0.0.0/8"}:             "",
-		{"t", "User:a", "::1"}:                    "",
+		{"t", "User:a", "::1"}:                    "write 0:0:0:0:0:0:0:1",
 	} {
 		got := strings.Join(likelyMistakes(resourceACL{resource{name: rule[0]}, []entry{{principal: rule[1], host: rule[2]}}}), "\n")
 		if !strings.Contains(got, want) || want == "" && got != "" {
