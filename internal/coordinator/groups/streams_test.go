@@ -76,7 +76,7 @@ func TestStreamsGroupSurvivesReloadAndExpires(t *testing.T) {
 		r.wantListed("streams Empty")
 		time.Sleep(time.Hour)
 		r.wantListed("")
-		if got, want := r.keyTypes(end), []int{-22, -21, -19, 17, 20, -1, -20, -17, -23}; !slices.Equal(got, want) {
+		if got, want := r.keyTypes(end), []int{-22, -21, -19, 17, 20, -1, -20, -23, -17}; !slices.Equal(got, want) {
 			r.Errorf("written %v, want %v", got, want)
 		}
 	})
@@ -136,7 +136,7 @@ func TestStreamsGroupIsDeletedBeforeItsIDIsReused(t *testing.T) {
 		if m := <-r.sync(<-r.join("")); m.ErrorCode != 0 {
 			r.Fatalf("classic join: %+v", m)
 		}
-		want, got := []int{-20, -17, -23}, r.keyTypes(end)
+		want, got := []int{-20, -23, -17}, r.keyTypes(end)
 		if len(got) <= len(want) || !slices.Equal(got[:len(want)], want) || slices.Contains(got[len(want):], -17) {
 			r.Errorf("written %v, want %v first and once", got, want)
 		}

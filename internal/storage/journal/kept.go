@@ -6,7 +6,7 @@ import "sync"
 // second read, and the log's first consumer would then pay for that. So small appends leave a copy in a ring that all
 // logs of the directory share. The ring holds nothing that the files lack: what it has overwritten is read back.
 
-// ringShare makes the ring 2 MiB long, a part of what a checkpoint covers. Small appends add up to less in the few
+// ringShare divides Pace.Bytes to give the ring's size, 2 MiB by default. Small appends add up to less in the few
 // milliseconds that they wait for a round.
 const ringShare = 16
 
