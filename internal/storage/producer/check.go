@@ -105,13 +105,13 @@ func (p *Producer) checkSequence(epoch int16, sequence int32, v verification) er
 	last, hasRecent := p.Last()
 	want := int32(0)
 	switch {
+	case epoch == p.Epoch && hasRecent: // a pending verification may be that of a late retry, and says nothing more
+		want = batch.AddSequence(last.LastSequence, 1)
 	case v.guard != NoGuard && sequence > v.maxSequence:
 		return p.refuse(ErrOutOfOrderSequence, "sequence %d overtakes %d, which is being verified", sequence, v.maxSequence)
 	case v.version2 && !hasRecent: // such a transaction has an epoch of its own, so it starts at 0
 	case p.Epoch == none: // its earlier records may have been deleted
 		return nil
-	case epoch == p.Epoch && hasRecent:
-		want = batch.AddSequence(last.LastSequence, 1)
 	}
 	if sequence != want {
 		return p.refuse(ErrOutOfOrderSequence, "sequence %d in epoch %d, expected %d", sequence, epoch, want)
