@@ -211,7 +211,8 @@ func (ld *loader) expected() audit.Expected {
 	e := audit.Expected{
 		Clean: past.HadCleanShutdown && !past.Unlisted && !past.CheckpointLost, LogStart: past.LogStart, RecoveryPoint: past.RecoveryPoint,
 		HighWatermark: past.HighWatermark, Cleaned: past.Cleaned, Committed: past.Committed, Indexed: ld.orphans, Listing: past.Listing,
-		SyncedEnd: past.SyncedEnd, Contiguous: ld.keptGap && !ld.holes, Spliced: ld.l.boundaries.listSplicedLocked(),
+		SyncedEnd:  max(past.SyncedEnd, ld.pointEnd),
+		Contiguous: ld.keptGap && !ld.holes, Spliced: ld.l.boundaries.listSplicedLocked(),
 	}
 	if ld.keptGap && ld.compactionRuledOut() {
 		e.Contiguous, e.Cleaned = true, min(past.Cleaned, past.RecoveryPoint)

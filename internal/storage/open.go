@@ -103,6 +103,7 @@ type loader struct {
 	changed  bool               // recovery cut or removed something
 	holes    bool               // recovery has found offsets missing within a segment
 	point    *resumePoint       // may be nil
+	pointEnd int64              // of a point that no longer matches its segment; 0 otherwise
 	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
 	keptGap  bool               // recovery has kept the segments after a gap that nothing explains
 	strayDir string             // where this recovery sets records aside; "" until it does

@@ -140,6 +140,11 @@ func (ld *loader) findDoubt(p *resumePoint) (string, error) {
 	if matches || err != nil {
 		return "", err
 	}
+	// If the point's last batch has been damaged since, recovery takes it for a torn write and cuts it. The point may
+	// be the only proof that it was synced, and so perhaps acknowledged.
+	if ld.segments[i].Size() >= p.Pos {
+		ld.pointEnd = p.Next
+	}
 	return "its segment or an index has changed", nil
 }
 

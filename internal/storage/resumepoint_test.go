@@ -17,6 +17,7 @@ import (
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
@@ -389,4 +390,22 @@ func FuzzDecodeResumePoint(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestDamagedBatchBeforeAResumePointIsNoTornWrite(t *testing.T) {
+	for unsynced, isShort := range []bool{true, false} {
+		e := newEnv(t, nil)
+		e.append(spec{})
+		e.append(spec{})
+		check(t, e.log.storePoint(e.syncActive()))
+		for range unsynced {
+			e.append(spec{})
+		}
+		e.log.Abandon()
+		e.flipBit(firstFile(segment.ExtLog), 8*len(e.content(firstFile(segment.ExtLog)))-1)
+		e.reopen(false)
+		if findings := e.log.Audit(0).Findings; findings.Has(audit.ShortTail) != isShort {
+			t.Errorf("with %d batches after the point, the audit finds %v", unsynced, findings)
+		}
+	}
 }

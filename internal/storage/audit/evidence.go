@@ -34,7 +34,7 @@ type Expected struct {
 	Spliced []int64
 	// Listing is the last one before a crash.
 	Listing Listing
-	// SyncedEnd is an offset below which the journal knows that the records were on disk.
+	// SyncedEnd is an offset below which the journal or a resume point knows that the records were on disk.
 	SyncedEnd int64
 	// Contiguous means that nothing above Cleaned is known to have been compacted, and that a power cut may have left gaps.
 	Contiguous bool
