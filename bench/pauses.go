@@ -53,7 +53,8 @@ Apache Kafka's three JVMs share two cores with the clients, which can lengthen i
 %s
 ## Short timeouts
 
-For a dead machine, [short timeouts](../use/clients.md#fail-over-quickly) can replace the proxy.
+These clients have [the recommended settings](../use/clients.md#fail-over-quickly) and no proxy. They all run at once.
+Half of the machines die in an open cluster, and half in one with TLS and logins.
 %s
 ## Losing a site
 
