@@ -97,7 +97,8 @@ func (s *Segment) rewriteBatches(r *byteRange, buf *[]byte) error {
 	}
 	n := MeasureIntact(raw)
 	if n == 0 {
-		return s.log.failSyncs(fmt.Errorf("%s has changed at position %d since its recovery", s.log.pathNow(), r.from))
+		const text = "%s has changed at position %d since its recovery: %w"
+		return s.log.failSyncs(fmt.Errorf(text, s.log.pathNow(), r.from, vfs.ErrLostWrite))
 	}
 	return s.log.writeFirst(r, raw[:n])
 }
