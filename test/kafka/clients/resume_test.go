@@ -36,12 +36,14 @@ func givesUpEarly(l gauge.Library, r gauge.Role) bool {
 	return l == gauge.Sarama && r == gauge.Producer || l == gauge.KafkaGo && r == gauge.Consumer
 }
 
-// TestResumeAfterPrompts qualifies releases of Java and librdkafka for prompts. The package's comment says how.
+// TestResumeAfterPrompts qualifies releases of Java, librdkafka and kafka-python for prompts.
+// The package's comment says how.
 func TestResumeAfterPrompts(t *testing.T) {
 	c := startProxiedCluster(t, testnode.Ours)
 	c.startFeed(t, recordInterval)
 	freed := []*gauge.Gauge{
 		c.startClient(t, gauge.Java, gauge.Consumer, false),
+		c.startClient(t, gauge.KafkaPython, gauge.Consumer, false),
 		c.startClient(t, gauge.Librdkafka, gauge.Consumer, false),
 		c.startClient(t, gauge.Librdkafka, gauge.Producer, false),
 		c.startClient(t, gauge.Librdkafka, gauge.Producer, false, gauge.Idempotence, "batch.num.messages=1"), // fills its pipeline
