@@ -36,8 +36,8 @@ Weir's timeouts grow with the delays that it observes, so a busy host can miss
 ## A slow machine
 
 One of four brokers is slow for 22 s. Twelve partitions with three replicas each have a franz-go producer, and together
-get 120 records of 2 kB a second with ´acks=all´. Weir drains the broker automatically.
-The columns of the two systems have the p99 of writes in milliseconds: before the fault, and from 10 s after
+get 120 records of 2 kB a second with ´acks=all´. Weir runs with ´weir.auto.drain.enable=true´, which is not the
+default. The columns of the two systems have the p99 of writes in milliseconds: before the fault, and from 10 s after
 its start. Each row is one run, and only Weir has a test build whose disk can be slowed.
 %s
 ## With stock clients

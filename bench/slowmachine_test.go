@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/drain"
 	"weir/test/harness/clientlib"
 	"weir/test/harness/drains"
 	checked "weir/test/harness/load"
@@ -144,6 +145,9 @@ func (s sickness) listMembers(system testnode.System) []testnode.Member {
 
 func (s sickness) startCluster(t testing.TB, system testnode.System) *testnode.Cluster {
 	props := map[string]string{"min.insync.replicas": "2"}
+	if system == testnode.Ours {
+		props[drain.AutomaticKey] = "true"
+	}
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: s.listMembers(system), Hosts: true, Stock: true, Faulty: s.faultyDisk, Props: props,
 	})

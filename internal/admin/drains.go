@@ -86,8 +86,7 @@ func decodeDrains(row kmsg.DescribeConfigsResponseResource) (Drains, error) {
 	if !isSupported {
 		return Drains{}, nil
 	}
-	automatic, isSet := values[drain.AutomaticKey] // a broker leaves out the default, which is true
-	d := Drains{Supported: true, Automatic: !isSet || config.IsTrue(automatic), rackSettings: values}
+	d := Drains{Supported: true, Automatic: config.IsTrue(values[drain.AutomaticKey]), rackSettings: values}
 	if err := json.Unmarshal([]byte(report), &d.Report); err != nil {
 		return Drains{}, fmt.Errorf("%s: %w", drain.ReportKey, err)
 	}

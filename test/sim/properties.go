@@ -28,8 +28,8 @@ func (n *node) loadConfig() (_ *config.Static, _ *config.Node, err error) {
 	n.w.setTimeouts(&p)
 	n.w.set.setLogKeys(&p)
 	n.w.set.setCoordinatorKeys(&p)
-	if !n.w.set.AutoDrain {
-		p.set(false, drain.AutomaticKey)
+	if n.w.set.AutoDrain {
+		p.set(true, drain.AutomaticKey)
 	}
 	if n.w.hasShortDefaults {
 		p.set(1, "log.retention.ms", "log.retention.bytes")

@@ -155,7 +155,7 @@ func slowBrokers(c *Cluster) (out []Finding) {
 			f.Cures = append(f.Cures, Cure{What: "until then, stop it if weir safe-to-stop agrees"})
 		case c.Drains.Automatic:
 			f.Why += "; " + drain.AutomaticKey + " is on, but acts only while no other broker is drained, " +
-				"and spares a broker that has always been this slow, or that works near its highest rate"
+				"and spares the last in-sync broker of a second rack"
 		default:
 			f.Cures = append(f.Cures, Cure{
 				What: "to let the controller drain slow brokers by itself, set " + drain.AutomaticKey + "=true",

@@ -178,7 +178,7 @@ func TestDoctorSaysWhyASlowBrokerIsNotDrainedAutomatically(t *testing.T) {
 	drainThird(c)
 	c.Brokers[2].Drain = "" // it has dropped out of the ISRs by itself
 	slowDownThird(c)
-	if why := slowBrokers(c)[0].Why; !strings.Contains(why, "spares a broker that has always been this slow") {
+	if why := slowBrokers(c)[0].Why; !strings.Contains(why, "spares the last in-sync broker of a second rack") {
 		t.Errorf("without racks: %s", why)
 	}
 	c.Brokers[0].Rack, c.Brokers[1].Rack, c.Brokers[2].Rack = "east", "east", "west"

@@ -157,7 +157,7 @@ func listFields() Section {
 			{"0.6", fmt.Sprintf("tagged field %d of a heartbeat", AvoidLeadingTag),
 				"others should lead, because the broker lacks OAuth keys or is drained", "skips it"},
 			{"0.7", fmt.Sprintf("tagged field %d of a heartbeat", SlownessTag),
-				"which followers the broker finds slow, and how busy it is, as JSON",
+				"which followers the broker finds slow, as JSON",
 				"skips it"},
 			{"0.9", fmt.Sprintf("tagged field %d of a partition in a follower's Fetch response", ArrivalTag),
 				"the base offset and the [arrival](guarantees.md#retention) of the segment, as two int64",

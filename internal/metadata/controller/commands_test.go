@@ -114,12 +114,7 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 			}
 			if a.has("slow") {
 				slow := strings.ReplaceAll(fmt.Sprint(a.ints("slow")), " ", ",")
-				declined := slow
-				if a.has("asusual") {
-					declined = "[]"
-				}
-				const summary = `{"slow":%s,"declined":%s,"has_headroom":%t}`
-				r.UnknownTags.Set(meaning.SlownessTag, fmt.Appendf(nil, summary, slow, declined, !a.has("loaded")))
+				r.UnknownTags.Set(meaning.SlownessTag, fmt.Appendf(nil, `{"slow":%s}`, slow))
 			}
 			if a.has("busy") {
 				r.UnknownTags.Set(meaning.SlownessTag, fmt.Appendf(nil, `{"busy":%v}`, a.ints("busy")))

@@ -28,18 +28,13 @@ const (
 // because only they bring news.
 const verdictIntervalMs = 100
 
-// The reasons why a slow broker is not drained.
-const (
-	textSecondRack = "without it, all in-sync replicas of some partitions would be in one rack"
-	textNotSick    = "it may merely be a weaker machine, or have more traffic than it can handle"
-)
+const textSecondRack = "without it, all in-sync replicas of some partitions would be in one rack"
 
 // slowState is what the controller remembers of a broker that has been slow or automatically drained.
 type slowState struct {
 	troubledMs int64 // when it was last slow, or down while drained
-	unfitMs    int64 // when its drain was last justified; a weaker machine stays slow after that
 	isReported bool
-	exemption  string // why it is not drained, as the log has said
+	isExempt   bool // the log has said why it is not drained
 	returnWait backoff.Delay[int64]
 }
 
@@ -65,7 +60,7 @@ func noteSlowness(ses *session, req *kmsg.BrokerHeartbeatRequest, res *Result) {
 	ses.slowness, ses.hasBadSlowness = t, err != nil
 }
 
-// watchSlowBrokers reports slow brokers, drains a sick one if it may, and returns it when it has recovered.
+// watchSlowBrokers reports slow brokers, drains one if that is allowed, and returns it when it has recovered.
 func (c *Core) watchSlowBrokers(s Step, res *Result) {
 	if c.o.RecoveredAfterMs <= 0 || s.NowMs < c.soft.nextVerdictMs {
 		return
@@ -84,18 +79,15 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 		}
 		c.noteSlow(s, v, res)
 		if mayDrain && len(drain.ListUnable(s.Image, s.Quorum.Voters)) == 0 {
-			switch {
-			case !v.IsSick(summaries):
-				c.noteExempt(v.Broker, textNotSick, res)
-			case holdsSecondRack(s.Image, v.Broker):
-				c.noteExempt(v.Broker, textSecondRack, res)
-			default:
-				c.drainSlow(s, v.Broker, res)
-				mayDrain = false
+			if holdsSecondRack(s.Image, v.Broker) {
+				c.noteExempt(v.Broker, res)
+				continue
 			}
+			c.drainSlow(v.Broker, res)
+			mayDrain = false
 		}
 	}
-	c.returnRecovered(s, summaries, res)
+	c.returnRecovered(s, slowness.FindSuspects(summaries), res)
 	c.forgetRecovered(s, res)
 }
 
@@ -111,7 +103,7 @@ func (c *Core) drainsAutomatically(img *image.Image) bool {
 // ensureSlowState returns the state of a broker, which it creates if there is none.
 func (c *Core) ensureSlowState(broker int32, nowMs int64) *slowState {
 	if c.soft.slowStates[broker] == nil {
-		c.soft.slowStates[broker] = &slowState{troubledMs: nowMs, unfitMs: nowMs}
+		c.soft.slowStates[broker] = &slowState{troubledMs: nowMs}
 	}
 	return c.soft.slowStates[broker]
 }
@@ -148,21 +140,19 @@ func holdsSecondRack(img *image.Image, broker int32) bool {
 	return false
 }
 
-func (c *Core) noteExempt(broker int32, reason string, res *Result) {
+func (c *Core) noteExempt(broker int32, res *Result) {
 	state := c.soft.slowStates[broker]
-	if state.exemption != reason {
-		res.Notes = append(res.Notes, fmt.Sprintf("not draining broker %d automatically: %s", broker, reason))
+	if !state.isExempt {
+		res.Notes = append(res.Notes, fmt.Sprintf("not draining broker %d automatically: %s", broker, textSecondRack))
 	}
-	state.exemption = reason
+	state.isExempt = true
 }
 
-func (c *Core) drainSlow(s Step, broker int32, res *Result) {
-	state := c.soft.slowStates[broker]
-	state.unfitMs = s.NowMs
-	waitMs := c.extendReturnWait(state)
+func (c *Core) drainSlow(broker int32, res *Result) {
+	waitMs := c.extendReturnWait(c.soft.slowStates[broker])
 	res.Records = append(res.Records, drainRecord(broker, new(string(drain.Automatic))))
 	res.Notes = append(res.Notes, fmt.Sprintf(
-		"draining broker %d automatically, until it has been as fast as usual for %d s", broker, waitMs/1000))
+		"draining broker %d automatically, until it has not been slow for %d s", broker, waitMs/1000))
 }
 
 func (c *Core) extendReturnWait(state *slowState) int64 {
@@ -171,7 +161,7 @@ func (c *Core) extendReturnWait(state *slowState) int64 {
 
 // returnRecovered ends the automatic drains of brokers that have recovered, or are needed for their racks. It also runs
 // while automatic draining is off, so that turning it off leaves no drain behind.
-func (c *Core) returnRecovered(s Step, summaries map[int32]slowness.Summary, res *Result) {
+func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result) {
 	for id, origin := range sorted.All(s.Image.Drains()) {
 		if drain.Origin(origin) != drain.Automatic {
 			continue
@@ -180,10 +170,11 @@ func (c *Core) returnRecovered(s Step, summaries map[int32]slowness.Summary, res
 		if state.returnWait.Last() == 0 { // an earlier controller has drained it
 			c.extendReturnWait(state)
 		}
-		if isStillDeclined(summaries, id) || !active(s.Image, id) {
-			state.troubledMs, state.unfitMs = s.NowMs, s.NowMs
+		isSuspect := slices.ContainsFunc(suspects, func(v slowness.Verdict) bool { return v.Broker == id })
+		if isSuspect || !active(s.Image, id) {
+			state.troubledMs = s.NowMs
 		}
-		hasRecovered := s.NowMs-state.unfitMs >= state.returnWait.Last()
+		hasRecovered := s.NowMs-state.troubledMs >= state.returnWait.Last()
 		if !hasRecovered && !holdsSecondRack(s.Image, id) {
 			continue
 		}
@@ -196,20 +187,12 @@ func (c *Core) returnRecovered(s Step, summaries map[int32]slowness.Summary, res
 	}
 }
 
-// isStillDeclined lets a weaker machine return once it is as fast as it used to be. One leader's word is enough to keep
-// it out, because those that have restarted meanwhile know it only as it is now.
-func isStillDeclined(summaries map[int32]slowness.Summary, broker int32) bool {
-	return slices.ContainsFunc(slowness.FindSuspects(summaries), func(v slowness.Verdict) bool {
-		return v.Broker == broker && v.CountDeclines(summaries) > 0
-	})
-}
-
 func (c *Core) forgetRecovered(s Step, res *Result) {
 	for _, id := range slices.Sorted(maps.Keys(c.soft.slowStates)) {
 		state := c.soft.slowStates[id]
 		quietMs := s.NowMs - state.troubledMs
 		if state.isReported && quietMs >= c.o.RecoveredAfterMs {
-			state.isReported, state.exemption = false, ""
+			state.isReported, state.isExempt = false, false
 			res.Notes = append(res.Notes, fmt.Sprintf("broker %d is no longer reported as slow", id))
 		}
 		if quietMs > state.returnWait.Last()+relapseWithin*c.o.RecoveredAfterMs {

@@ -23,9 +23,9 @@ func (e *recoveryEnv) passSeconds(seconds int, commands ...string) {
 	}
 }
 
-func TestSlowBrokerIsOnlyReportedWithTheSettingOff(t *testing.T) {
+func TestSlowBrokerIsOnlyReportedByDefault(t *testing.T) {
 	e := newDrainEnv(t)
-	e.do("create t assign0=(4,1,2)", "alter broker\nset weir.auto.drain.enable=false")
+	e.do("create t assign0=(4,1,2)")
 	offset := e.offset
 	for range 5 { // its verdict comes and goes
 		e.passSeconds(10, fourthIsSlow)
@@ -84,33 +84,17 @@ func TestBusyBrokerIsNeitherDrainedNorReturned(t *testing.T) {
 	e.expectDrained(4)
 }
 
-func TestWeakerMachineReturnsOnceItIsAsSlowAsUsual(t *testing.T) {
-	e := newDrainEnv(t)
-	e.do(enableDrains)
-	e.passSeconds(2, fourthIsSlow)
-	e.passSeconds(100, "heartbeat brokers=(1,2) slow=4 asusual", "heartbeat brokers=(3,4) slow=4 loaded")
-	e.expectDrained(4)
-	e.passSeconds(32, fourthIsSlow+" asusual")
-	e.expectDrained()
-}
-
 func TestWhenNoFurtherBrokerIsDrained(t *testing.T) {
 	for name, c := range map[string]struct {
 		steps, heartbeats []string
 		drained           []int32
 	}{
-		"two are slow":            {nil, []string{"heartbeat brokers=(1,2,3,4) slow=(3,4)"}, []int32{3}},
-		"another is drained":      {[]string{drainFirst}, []string{fourthIsSlow}, []int32{1}},
-		"a node is older":         {[]string{"register 5"}, []string{fourthIsSlow}, nil},
-		"it is fenced":            {[]string{"dead brokers=4"}, []string{"heartbeat brokers=(1,2,3) slow=4"}, nil},
-		"it has always been slow": {nil, []string{fourthIsSlow + " asusual"}, nil},
-		"it is at its limit":      {nil, []string{fourthIsSlow + " loaded"}, nil},
-		"it reports no headroom":  {nil, []string{"heartbeat brokers=(1,2,3) slow=4", "heartbeat brokers=4"}, nil},
-		"few have known it faster": {
-			nil, []string{"heartbeat brokers=(2,3) slow=4 asusual", "heartbeat brokers=(1,4) slow=4"}, nil,
-		},
+		"two are slow":       {nil, []string{"heartbeat brokers=(1,2,3,4) slow=(3,4)"}, []int32{3}},
+		"another is drained": {[]string{drainFirst}, []string{fourthIsSlow}, []int32{1}},
+		"a node is older":    {[]string{"register 5"}, []string{fourthIsSlow}, nil},
+		"it is fenced":       {[]string{"dead brokers=4"}, []string{"heartbeat brokers=(1,2,3) slow=4"}, nil},
 		"a reporter is fenced": {
-			nil, []string{"heartbeat brokers=1 slow=4 fence", "heartbeat brokers=(2,4) slow=4"}, nil,
+			nil, []string{"heartbeat brokers=1 slow=4 fence", "heartbeat brokers=2 slow=4", "heartbeat brokers=4"}, nil,
 		},
 		"this controller has it off": {
 			[]string{"alter broker name=1\nset weir.auto.drain.enable=false"}, []string{fourthIsSlow}, nil,
@@ -183,7 +167,7 @@ func TestUnreadableSummaryNamesNobody(t *testing.T) {
 	req.UnknownTags.Set(meaning.SlownessTag, []byte(`{"slow":[4],"normal":"all"}`))
 	noteSlowness(&ses, req, &res)
 	noteSlowness(&ses, req, &res)
-	if len(ses.slowness.Slow) > 0 || len(res.Warnings) != 1 {
+	if !ses.slowness.IsEmpty() || len(res.Warnings) != 1 {
 		t.Errorf("got %+v and the warnings %q", ses.slowness, res.Warnings)
 	}
 }

@@ -9,12 +9,16 @@ import (
 	"weir/internal/base/meaning"
 )
 
-// addSlowness reports to the controller which brokers this one finds slow, and how busy it is itself.
+// addSlowness reports to the controller which brokers this one finds slow, unless it has no opinion.
 func (l *Lifecycle) addSlowness(req *kmsg.BrokerHeartbeatRequest) error {
 	if l.o.Slowness == nil {
 		return nil
 	}
-	value, err := json.Marshal(l.o.Slowness())
+	summary := l.o.Slowness()
+	if summary.IsEmpty() {
+		return nil
+	}
+	value, err := json.Marshal(summary)
 	if err != nil {
 		return fmt.Errorf("encode the report on slow brokers: %w", err)
 	}

@@ -2,13 +2,10 @@
 // doctor draw the verdict.
 //
 //   - observer.go: a leader compares its followers, and forms an opinion of each
-//   - decline.go: it also compares each follower with that follower's past
-//   - headroom.go: a broker compares its own traffic with the most that it has handled
-//   - verdict.go: a broker is slow if most of the leaders that have an opinion say so, and sick if it has also declined
-//     and has headroom
+//   - verdict.go: a broker is slow if most of the leaders that have an opinion say so
 //   - report.go: the evidence, and the likely cause
 //
-// A broker is slow only beside others at the same time, so a cluster that is slow as a whole has no slow broker.
+// Every comparison is between brokers at the same time, so a cluster that is slow as a whole has no slow broker.
 package slowness
 
 import (
@@ -79,8 +76,6 @@ type history struct {
 	busy         int   // windows for which it still counts as busy
 	opinion      Opinion
 	wait, others time.Duration // of the last comparison that supported the opinion
-
-	decline decline
 }
 
 // Observer forms one leader's opinions. The zero value is ready.
@@ -118,7 +113,7 @@ func (o *Observer) HasSuspect() bool {
 	return false
 }
 
-// continueHistory begins again after a restart of the broker. Its distance and usual wait stay, unless it has moved.
+// continueHistory begins again after a restart of the broker. Its distance stays, unless it has moved.
 func continueHistory(h *history, s Sample) *history {
 	next := &history{last: s, distance: -1, opinion: Unknown}
 	switch {
@@ -126,7 +121,6 @@ func continueHistory(h *history, s Sample) *history {
 		return next
 	case h.last.Epoch != s.Epoch:
 		next.distance = h.distance
-		next.decline = h.decline.restart()
 		return next
 	}
 	return h
@@ -161,7 +155,6 @@ func (h *history) compare(s Sample, all []Sample) {
 	others, isComparable := findOthersWait(s, all)
 	if !isComparable {
 		h.idle++
-		h.decline.skip()
 		if h.idle >= toForget {
 			h.slow, h.opinion = 0, Unknown
 			h.wait, h.others = 0, 0
@@ -174,7 +167,6 @@ func (h *history) compare(s Sample, all []Sample) {
 	if isSlow {
 		h.slow |= 1
 	}
-	h.decline.step(s.Wait, isSlow)
 	count := bits.OnesCount8(h.slow)
 	if count >= slowThreshold {
 		h.opinion = Slow
@@ -191,7 +183,6 @@ func (h *history) describe(s Sample) Peer {
 	if h.busy > 0 {
 		p.Opinion = Busy
 	}
-	p.HasDeclined = p.Opinion == Slow && h.decline.isCurrent()
 	if !s.HasWait && h.opinion != Slow {
 		p.WaitMs, p.OthersWaitMs = 0, 0
 	} else if h.idle > 0 && s.HasWait {

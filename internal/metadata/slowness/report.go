@@ -21,8 +21,6 @@ type Peer struct {
 	Opinion      Opinion `json:"opinion"`
 	WaitMs       float64 `json:"wait_ms"`        // how long it takes to confirm an append
 	OthersWaitMs float64 `json:"others_wait_ms"` // how long the comparable followers take
-	// HasDeclined means that it is slow, and far slower than it used to be.
-	HasDeclined bool `json:"has_declined,omitempty"`
 }
 
 // LocalStats describe a broker's own last seconds.
@@ -30,16 +28,12 @@ type LocalStats struct {
 	BytesPerSecond int64   `json:"bytes_per_second"` // see Summary
 	DiskMs         float64 `json:"disk_ms"`          // the mean length of a write or an fsync on its slowest disk
 	LateMs         float64 `json:"late_ms"`          // how late its timers fire on average
-	HasHeadroom    bool    `json:"has_headroom"`     // see Summary
 }
 
 // Summarize returns the part of the report from which verdicts are drawn.
 func (r Report) Summarize() Summary {
-	t := Summary{BytesPerSecond: r.BytesPerSecond, HasHeadroom: r.HasHeadroom}
+	t := Summary{BytesPerSecond: r.BytesPerSecond}
 	for _, p := range r.Peers {
-		if p.HasDeclined {
-			t.Declined = append(t.Declined, p.Broker)
-		}
 		switch p.Opinion {
 		case Slow:
 			t.Slow = append(t.Slow, p.Broker)
@@ -55,32 +49,25 @@ func (r Report) Summarize() Summary {
 
 // Window is what a broker has measured of itself in one second.
 type Window struct {
-	Written int64 // bytes
-	Served  int64 // bytes
-	Appends int64 // that its followers have confirmed
-	Disk    time.Duration
-	Late    time.Duration
+	Bytes int64
+	Disk  time.Duration
+	Late  time.Duration
 }
 
 // LocalWindows turns a broker's windows into its LocalStats. The zero value is ready.
 type LocalWindows struct {
 	windows [busyWindows]Window
 	next    int
-
-	written, served, appends workload
 }
 
 // Step takes a window, and returns the stats of the last ones.
 func (p *LocalWindows) Step(w Window) LocalStats {
 	p.windows[p.next] = w
 	p.next = (p.next + 1) % busyWindows
-	p.written.step(w.Written, heavyBytes)
-	p.served.step(w.Served, heavyBytes)
-	p.appends.step(w.Appends, heavyAppends)
-	v := LocalStats{HasHeadroom: p.written.hasHeadroom() && p.served.hasHeadroom() && p.appends.hasHeadroom()}
+	var v LocalStats
 	var disk, late time.Duration
 	for _, w := range p.windows {
-		v.BytesPerSecond = max(v.BytesPerSecond, w.Written+w.Served)
+		v.BytesPerSecond = max(v.BytesPerSecond, w.Bytes)
 		disk += w.Disk
 		late += w.Late
 	}

@@ -145,14 +145,14 @@ func TestCause(t *testing.T) {
 
 func TestLocalStatsForgetOldWindows(t *testing.T) {
 	var p LocalWindows
-	got := p.Step(Window{Written: 60, Served: 40, Disk: 12 * time.Millisecond, Late: 24 * time.Millisecond})
+	got := p.Step(Window{Bytes: 100, Disk: 12 * time.Millisecond, Late: 24 * time.Millisecond})
 	for range busyWindows - 1 {
-		got = p.Step(Window{Written: 10})
+		got = p.Step(Window{Bytes: 10})
 	}
-	if want := (LocalStats{BytesPerSecond: 100, DiskMs: 1, LateMs: 2, HasHeadroom: true}); got != want {
+	if want := (LocalStats{BytesPerSecond: 100, DiskMs: 1, LateMs: 2}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got, want := p.Step(Window{}), (LocalStats{BytesPerSecond: 10, HasHeadroom: true}); got != want {
+	if got, want := p.Step(Window{}), (LocalStats{BytesPerSecond: 10}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -15,12 +15,13 @@ type Summary struct {
 	Slow   []int32 `json:"slow,omitempty"`
 	Normal []int32 `json:"normal,omitempty"`
 	Busy   []int32 `json:"busy,omitempty"`
-	// Declined has those of Slow that are far slower than they used to be.
-	Declined []int32 `json:"declined,omitempty"`
 	// BytesPerSecond is the most that the broker itself has recently written and served.
 	BytesPerSecond int64 `json:"bytes_per_second,omitempty"`
-	// HasHeadroom means that the broker's own traffic is light, or far below the most that it has handled.
-	HasHeadroom bool `json:"has_headroom,omitempty"`
+}
+
+// IsEmpty reports whether the summary can have no effect on a verdict.
+func (t Summary) IsEmpty() bool {
+	return len(t.Slow)+len(t.Normal)+len(t.Busy) == 0 && t.BytesPerSecond < heavyBytes
 }
 
 // Verdict names a slow broker.
@@ -54,22 +55,6 @@ func FindSuspects(summaries map[int32]Summary) []Verdict {
 		}
 	}
 	return verdicts
-}
-
-// IsSick reports whether a slow broker has a fault. Otherwise it may be a weaker machine, or one at its limit, whose
-// drain would cost a copy for good, and would let the producers outrun it.
-func (v Verdict) IsSick(summaries map[int32]Summary) bool {
-	return summaries[v.Broker].HasHeadroom && 2*v.CountDeclines(summaries) > len(v.Reporters)
-}
-
-// CountDeclines returns how many of the reporters have known the broker to be far faster.
-func (v Verdict) CountDeclines(summaries map[int32]Summary) (count int) {
-	for _, id := range v.Reporters {
-		if slices.Contains(summaries[id].Declined, v.Broker) {
-			count++
-		}
-	}
-	return count
 }
 
 func (v Verdict) hasMajority(summaries map[int32]Summary) bool {

@@ -151,26 +151,7 @@ func TestMeasurementsReachTheReport(t *testing.T) {
 		{Broker: 2, Opinion: slowness.Normal, WaitMs: 1, OthersWaitMs: 80},
 		{Broker: 3, Opinion: slowness.Slow, WaitMs: 80, OthersWaitMs: 1},
 	}
-	local := slowness.LocalStats{BytesPerSecond: 100, LateMs: 10, HasHeadroom: true}
-	if !slices.Equal(got.Peers, peers) || got.LocalStats != local {
+	if !slices.Equal(got.Peers, peers) || got.LocalStats != (slowness.LocalStats{BytesPerSecond: 100, LateMs: 10}) {
 		t.Errorf("got %+v", got)
-	}
-}
-
-func TestEachKindOfHeavyTrafficEndsTheHeadroom(t *testing.T) {
-	for kind, work := range map[string]func(*Watchdog){
-		"writes":  func(w *Watchdog) { w.disks = []*disk{{written: 8 << 20, activity: new(activity)}} },
-		"reads":   func(w *Watchdog) { w.NoteServed(-1, 8<<20) },
-		"appends": func(w *Watchdog) { w.NoteWait(2, isr.Wait{Length: time.Millisecond, Appends: 5000}) },
-	} {
-		c := newCluster(t)
-		w := c.actor.Watchdog
-		for now := handover.Ticks(1); now <= 5*windowTicks; now++ {
-			work(w)
-			w.measureSlowness(now, c.img, 0)
-		}
-		if w.Slowness().HasHeadroom {
-			t.Errorf("the broker reports headroom despite its %s", kind)
-		}
 	}
 }

@@ -76,13 +76,13 @@ func (w *Watchdog) measureSlowness(now handover.Ticks, img *image.Image, late ti
 	if now%windowTicks != 0 {
 		return
 	}
-	own := slowness.Window{Served: g.served.Swap(0), Late: g.late / time.Duration(windowTicks)}
-	g.late = 0
 	for i := range samples {
-		own.Appends += g.findMeter(samples[i].Broker).moveTo(&samples[i])
+		g.findMeter(samples[i].Broker).moveTo(&samples[i])
 	}
+	own := slowness.Window{Bytes: g.served.Swap(0), Late: g.late / time.Duration(windowTicks)}
+	g.late = 0
 	for _, d := range w.disks {
-		own.Written += d.written
+		own.Bytes += d.written
 		d.written = 0
 		own.Disk = max(own.Disk, d.activity.takeMeanLength())
 	}
@@ -116,8 +116,7 @@ func (w *Watchdog) renewMeters(img *image.Image) []slowness.Sample {
 	return samples
 }
 
-// moveTo ends a window, and returns how many appends the broker has confirmed in it.
-func (m *meter) moveTo(s *slowness.Sample) (appends int64) {
+func (m *meter) moveTo(s *slowness.Sample) {
 	s.Bytes = m.bytes.Swap(0)
 	s.RoundTrip = time.Duration(m.roundTrip.Swap(0))
 	m.mu.Lock()
@@ -125,7 +124,5 @@ func (m *meter) moveTo(s *slowness.Sample) (appends int64) {
 	if m.appends > 0 {
 		s.Wait, s.HasWait = time.Duration(m.waited/float64(m.appends)), true
 	}
-	appends = m.appends
 	m.waited, m.appends = 0, 0
-	return appends
 }

@@ -52,6 +52,9 @@ func TestDrainAndReturn(t *testing.T) {
 
 	c.Expect(plain, shorttest.AfterAWarning(undo), 1, `add --yes to return broker 3`)
 	c.Expect(dry, undo, 0, `^Broker 3 would return to service\. Dry run`)
+	direct.Expect(plain, func(ctx context.Context, s *short.Session) error {
+		return Set(ctx, s, AllBrokers, []string{"weir.auto.drain.enable=true"})
+	}, 0, "")
 	c.Expect(plain, undo, 0, `no longer drained.*within seconds.*300 s.*may drain it again.*stop no other broker`)
 	c.Await(plain, undo, 0, `Broker 3 is not drained`)
 	direct.Await(asJSON, Health, 0, `"brokersDrained": \[\]`)

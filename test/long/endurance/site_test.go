@@ -79,8 +79,6 @@ func startMain(t *testing.T, store string) *site {
 		"weir.remote.storage.url": "file://" + store, "remote.log.manager.task.interval.ms": "1000",
 		"weir.metrics.pprof.enable": "true", "weir.scrub.bytes.per.second": "16777216",
 		"weir.metrics.anonymous.enable": "true",
-		// A drain after a slow disk would keep the ISRs small for longer than a round waits.
-		"weir.auto.drain.enable": "false",
 	})
 	return startSite(t, "main", 3, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(brokers, testnode.Member{Roles: testnode.BrokerOnly}),

@@ -14,7 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"weir/internal/metadata/drain"
 	"weir/test/harness/testnode"
 	"weir/test/harness/testseed"
 )
@@ -38,8 +37,7 @@ func TestFaultRounds(t *testing.T) {
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}), Wired: true, Faulty: true,
-		// A drain after the slow disk would keep the ISRs small for longer than a round waits.
-		Props: map[string]string{"offsets.topic.replication.factor": "3", drain.AutomaticKey: "false"},
+		Props: map[string]string{"offsets.topic.replication.factor": "3"},
 	})
 	s.Start(t)
 	x := s.scene(t, "rounds", 6)

@@ -127,11 +127,7 @@ func freezeDisk(r *run, e event, hold func()) {
 	volume.Thaw(r.t)
 }
 
-// learningTime lets a leader learn how fast its followers usually are.
-const learningTime = 8 * time.Second
-
-// slowNode lengthens the round trips to a node. It turns automatic draining on for the last release, and Apache Kafka
-// ignores that setting.
+// slowNode lengthens the round trips to a node, with automatic draining on. Apache Kafka ignores that setting.
 func slowNode(r *run, e event, hold func()) {
 	// A verdict needs two leaders besides the slow one, and the follower leads nothing else.
 	topic := r.load.prefix + "witness"
@@ -139,7 +135,7 @@ func slowNode(r *run, e event, hold func()) {
 	witness := load.Start(r.t, load.Config{
 		Topic: topic, Partitions: 1, Interval: recordInterval, Client: r.client.Opts(), Patience: adminTimeout,
 	})
-	witness.AwaitAcks(r.t, adminTimeout, int(learningTime/recordInterval))
+	witness.AwaitProgress(r.t, adminTimeout)
 	setAutomaticDraining(r, new("true"))
 	heal := r.Hosts.AddDelay(r.t, r.ids[e.target], 100*time.Millisecond)
 	hold()

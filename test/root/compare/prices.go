@@ -138,7 +138,7 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name: "An automatic drain",
+		name: "An automatic drain, if you turn it on",
 		harm: "A slow broker's leaders and coordinators move.",
 		bound: "a pause of 7 s, 6 s of `acks=0` records, 6 repeats for each client at about 10 records a second, " +
 			"3 failed commits of kafka-go, one failed transaction of KafkaJS, and lookups as after an early failover",

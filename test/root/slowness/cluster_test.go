@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/metadata/drain"
 	"weir/test/harness/drains"
 	"weir/test/harness/load"
 	"weir/test/harness/testnode"
@@ -27,19 +28,19 @@ const (
 	diskLimit  = 8 << 30 // for all nodes together
 )
 
-// cluster is three combined nodes and a fourth broker.
+// cluster is three combined nodes and a fourth broker, with automatic draining.
 type cluster struct {
 	*testnode.Cluster
 	admin *kadm.Client
 	light *load.Load
 }
 
-func newCluster(t *testing.T, hasFaultyDisks bool) *cluster {
+func newCluster(t *testing.T) *cluster {
 	return &cluster{Cluster: testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(brokers-1, testnode.Member{}), testnode.Member{Roles: testnode.BrokerOnly}),
 		Hosts:   true,
-		Faulty:  hasFaultyDisks,
 		Props: map[string]string{
+			drain.AutomaticKey:                "true",
 			"min.insync.replicas":             "2",
 			"log.initial.task.delay.ms":       "0",
 			"log.retention.check.interval.ms": "1000",

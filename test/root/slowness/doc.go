@@ -1,5 +1,4 @@
-// Package slowness checks that no broker is called slow, or drained, where none is sick, and that a weaker machine is
-// only called slow.
+// Package slowness checks that no broker is called slow, or drained, where none is sick. Automatic draining is on.
 //
 //	make test-slowness               # every case, with four minutes of overload
 //	make test-slowness ONLY=hiccups  # the cases that match a pattern

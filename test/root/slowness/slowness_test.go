@@ -21,9 +21,6 @@ var overloadTime = flag.Duration("overload", 4*time.Minute, "how long the even o
 // caseTime is several times what a verdict takes.
 const caseTime = 20 * time.Second
 
-// learningAcks is how much of the light load lets the leaders learn how fast their followers usually are.
-const learningAcks = 80 * partitions
-
 type step func(*testing.T, *cluster)
 
 var cases = []struct {
@@ -46,7 +43,7 @@ func TestNoVerdict(t *testing.T) {
 	testnode.NeedsNamespaces(t)
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			c := newCluster(t, false)
+			c := newCluster(t)
 			if tc.prepare != nil {
 				tc.prepare(t, c)
 			}
@@ -65,41 +62,12 @@ func TestNoVerdict(t *testing.T) {
 	}
 }
 
-// TestWeakerMachineIsNotDrained has a healthy broker for which writes do wait, so the controller must name it.
-func TestWeakerMachineIsNotDrained(t *testing.T) {
-	testnode.NeedsNamespaces(t)
-	t.Run("rotating-disk", func(t *testing.T) {
-		c := newCluster(t, true)
-		c.Node(brokers).Faults(t, "sync * 60ms")
-		c.start(t)
-		c.expectNamedOnly(t, writeForAWhile)
-	})
-	t.Run("narrow-link", func(t *testing.T) {
-		c := newCluster(t, false)
-		c.Hosts.LimitRate(t, brokers, 100e6)
-		c.start(t)
-		c.light.AwaitAcks(t, patience, learningAcks)
-		c.expectNamedOnly(t, func(t *testing.T, c *cluster) { c.flood(t, partitions, 2*caseTime) })
-	})
-}
-
-func (c *cluster) expectNamedOnly(t *testing.T, run step) {
-	run(t, c)
-	time.Sleep(caseTime / 2) // a drain could come as the load ends
-	named, drained := drains.ListNamed(t, c.Cluster), drains.ListAutomatic(t, c.Cluster)
-	if !slices.Contains(named, brokers) || len(drained) > 0 {
-		t.Errorf("the controllers have named brokers %v, and drained %v", named, drained)
-	}
-	c.light.Stop(t)
-	c.light.Verify(t)
-}
-
 // TestSickBrokerIsNoticed is the control: every check of TestNoVerdict fires for a broker that has become slow.
 func TestSickBrokerIsNoticed(t *testing.T) {
-	c := newCluster(t, false)
+	c := newCluster(t)
 	c.start(t)
 	o := startObserver(t, c.Client(t))
-	c.light.AwaitAcks(t, patience, learningAcks)
+	c.light.AwaitAcks(t, patience, 30*partitions) // the leaders learn how near the broker is
 	c.Hosts.AddDelay(t, brokers, 100*time.Millisecond)
 	testnode.Until(t, patience, "a verdict and a drain", func() error {
 		slow, drained := o.listFindings()
