@@ -71,7 +71,7 @@ type produceState struct {
 
 	registry     confirmedRegistry
 	isUnverified bool      // a setting waives the verification of transactions
-	isAbandoned  bool      // the request has ended while a batch waited for its check, and the others would wait in turn
+	isAbandoned  bool      // the request has ended while a batch waited for its check
 	stallEnd     time.Time // see awaitEndOfStall
 
 	res kmsg.ProduceResponse

@@ -29,11 +29,13 @@ func TestRoundReadsBackOnlyWhatWasNotKept(t *testing.T) {
 		change    func(*journaledEnv)
 		readsBack bool
 	}{
-		"small appends":  {change: func(*journaledEnv) {}},
-		"after a round":  {change: func(e *journaledEnv) { e.offer() }},
-		"beside others":  {change: func(e *journaledEnv) { crowd(e, 2000) }},
-		"in a crowd":     {change: func(e *journaledEnv) { crowd(e, 2050) }, readsBack: true},
-		"a large append": {change: func(e *journaledEnv) { e.appendUnsynced(spec{size: tooLargeToKeep}) }, readsBack: true},
+		"small appends": {change: func(*journaledEnv) {}},
+		"after a round": {change: func(e *journaledEnv) { e.offer() }},
+		"beside others": {change: func(e *journaledEnv) { crowd(e, 2000) }},
+		"in a crowd":    {change: func(e *journaledEnv) { crowd(e, 2050) }, readsBack: true},
+		"a large append": {readsBack: true, change: func(e *journaledEnv) {
+			e.appendUnsynced(spec{size: tooLargeToKeep})
+		}},
 		"at the ring's end": {change: func(e *journaledEnv) {
 			e.offer()
 			crowd(e, 2046)

@@ -58,7 +58,8 @@ func TestWhoLeadsBesideABrokerWithoutKeys(t *testing.T) {
 			[]string{allLack, "create t assign0=(1,2)", allLack, "heartbeat brokers=2", lack}, 2, []int32{1, 2},
 		},
 		"a new controller hears the leader first": {
-			[]string{allLack, "create t assign0=(1,2)", "failover", lack, "heartbeat brokers=2", lack}, 2, []int32{1, 2},
+			[]string{allLack, "create t assign0=(1,2)", "failover", lack, "heartbeat brokers=2", lack},
+			2, []int32{1, 2},
 		},
 		"a new controller hears the successor first": {
 			[]string{allLack, "create t assign0=(1,2)", "failover", "heartbeat brokers=2", lack}, 2, []int32{1, 2},

@@ -30,7 +30,8 @@ func TestSlowSyncsEnlargeTheFetchesOfAHeavyPartition(t *testing.T) {
 				o := storagetest.Options("a", 0)
 				o.Config.FlushMessages = 1
 				syncer := &partition.Syncer{Delay: func() { time.Sleep(c.sync) }} // synctest's clock
-				e.replicas[0] = partitiontest.New(t, storagetest.Open(t, o), partition.Options{TopicID: t1, Syncer: syncer})
+				log := storagetest.Open(t, o)
+				e.replicas[0] = partitiontest.New(t, log, partition.Options{TopicID: t1, Syncer: syncer})
 				l.produce(slices.Repeat([]string{strings.Repeat("v", 930)}, 400)...)
 				e.replay(topic("a", t1), part(t1, 0, 2, 3, 2, 1))
 				time.Sleep(time.Minute) // synctest's clock
