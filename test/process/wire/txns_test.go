@@ -17,7 +17,10 @@ func txnCases() []testCase {
 		{name: "txn-add-partitions", run: txnAddPartitions},
 		{name: "txn-end", run: txnEnd},
 		{name: "txn-end-v2", run: txnEndV2},
-		{name: "txn-produce-verified", run: txnProduceVerified},
+		{
+			name: "txn-produce-verified", run: txnProduceVerified,
+			differs: "an abandoned verification does not put a known producer's next batch out of order",
+		},
 		{name: "txn-offsets", run: txnOffsets},
 		{name: "txn-offsets-topic-ids", run: txnOffsetTopicIDs},
 		{name: "txn-offsets-members", run: txnOffsetMembers},
