@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -37,40 +38,24 @@ func resolveEnds(
 	ctx context.Context, c *client.Client, before map[client.Partition]int64,
 ) (resolved map[client.Partition]int64, failed []Deletion) {
 	resolved = maps.Clone(before)
-	failures := map[client.Partition]error{}
+	var open []client.Partition
 	for p, offset := range before {
 		if offset == int64(HighWatermark) {
-			delete(resolved, p)
-			failures[p] = errNoResult
+			open = append(open, p)
 		}
 	}
-	if len(failures) == 0 {
+	if len(open) == 0 {
 		return resolved, nil
 	}
-	req := OffsetsRequest(slices.Collect(maps.Keys(failures)), int64(HighWatermark))
-	for _, shard := range c.SendSharded(ctx, "deleteRecords", req) {
-		if shard.Err != nil {
-			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
-				for _, p := range t.Partitions {
-					failures[client.Partition{Topic: t.Topic, Partition: p.Partition}] = shard.Err
-				}
-			}
+	ends, failures := FindOffsets(ctx, c, "deleteRecords", OffsetsRequest(open, int64(HighWatermark)))
+	for _, p := range open {
+		end, isFound := ends[p]
+		if isFound {
+			resolved[p] = end
 			continue
 		}
-		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				at := client.Partition{Topic: t.Topic, Partition: p.Partition}
-				failures[at] = client.Refused(p.ErrorCode, nil)
-				if p.ErrorCode == 0 {
-					resolved[at] = p.Offset
-				}
-			}
-		}
-	}
-	for p, err := range failures {
-		if err != nil {
-			failed = append(failed, Deletion{Partition: p, Err: err})
-		}
+		delete(resolved, p)
+		failed = append(failed, Deletion{Partition: p, Err: cmp.Or(failures[p], errNoResult)})
 	}
 	return resolved, failed
 }

@@ -33,27 +33,7 @@ func ListOffsets(ctx context.Context, c *client.Client, ps []client.Partition, a
 	}
 	req := admin.OffsetsRequest(ps, at)
 	req.TimeoutMillis = c.TimeoutMs()
-	out, failed := Offsets{}, map[client.Partition]error{}
-	for _, shard := range c.SendSharded(ctx, "listOffsets", req) {
-		if shard.Err != nil {
-			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
-				for _, p := range t.Partitions {
-					failed[client.Partition{Topic: t.Topic, Partition: p.Partition}] = shard.Err
-				}
-			}
-			continue
-		}
-		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				at := client.Partition{Topic: t.Topic, Partition: p.Partition}
-				if err := client.Refused(p.ErrorCode, nil); err != nil {
-					failed[at] = err
-					continue
-				}
-				out[at] = p.Offset
-			}
-		}
-	}
+	out, failed := admin.FindOffsets(ctx, c, "listOffsets", req)
 	return out, failed, ctx.Err()
 }
 
