@@ -53,15 +53,10 @@ func (c *Core) reviewLeaders(img *image.Image, broker int32, before standing.Sta
 	if before == standing.Willing && c.getStance(broker) == standing.Willing {
 		return nil
 	}
-	var affected []image.PartitionID
-	for id, p := range c.chooseReviewed(img, broker) {
-		if p.Leader == image.NoLeader || !slices.Contains(p.Replicas, broker) {
-			continue
-		}
-		if c.givesWay(img, p.Leader, p.ISR) || p.IsReassigning() {
-			affected = append(affected, id)
-		}
-	}
+	affected := matching(c.chooseReviewed(img, broker), func(p *image.Partition) bool {
+		isLedReplica := p.Leader != image.NoLeader && slices.Contains(p.Replicas, broker)
+		return isLedReplica && (p.IsReassigning() || c.givesWay(img, p.Leader, p.ISR))
+	})
 	if len(affected) == 0 {
 		return nil
 	}
