@@ -118,6 +118,7 @@ type loader struct {
 	lastEpoch    int32
 	lastEpochEnd int64
 	epochsFall   bool // a batch has a lower epoch than the one before it, so one of the two may be damaged
+	epochsCut    bool // a batch has contradicted the epoch file, so the later epochs must come from the batches too
 
 	recoveredEpoch audit.Epoch // the highest that was found in a batch but not in the epoch file
 	producersAt    int64       // the offset that the producer state has reached; -1: unknown

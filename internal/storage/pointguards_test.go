@@ -402,3 +402,23 @@ func TestDamagedLengthJustBelowThePointDoesNotShortenTheLog(t *testing.T) {
 		}
 	}
 }
+
+// The epoch file forgets deleted records. If recovery reads them again, it rebuilds all epochs from there on.
+func TestRecoveryThatRebuildsEpochsSkipsNoBatch(t *testing.T) {
+	e := newPointEnv(t)
+	check(t, e.log.Roll())
+	e.append(spec{leader: 1})
+	last := e.append(spec{leader: 2}).LastOffset
+	e.log.SetHighWatermark(e.log.LogEnd())
+	_, err := e.log.SetLogStart(e.log.LogEnd())
+	check(t, err)
+	check(t, e.log.Flush(-1))
+	e.append(spec{leader: 2})
+	e.raisePoint()
+	e.start = e.log.LogStart() // the checkpoint of recovery points is older
+	after := e.cutPower()
+	after.open()
+	if epoch, _ := after.log.EpochAt(last + 1); epoch != 2 {
+		t.Errorf("the last record has epoch %d; the epochs are %v", epoch, after.log.Epochs())
+	}
+}

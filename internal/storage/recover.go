@@ -91,7 +91,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		return false, err
 	}
 	from := ld.findStart(s, unsafe)
-	if ld.holdsPoint(s) && (!unsafe || !l.producers.completeLocked()) {
+	if ld.holdsPoint(s) && (!unsafe || !l.producers.completeLocked() || ld.epochsCut) {
 		if err := l.flusher.removeResumePoint(); err != nil {
 			return false, err
 		}
@@ -286,6 +286,7 @@ func (ld *loader) agreeOnEpoch(e batch.Entry, from int64) {
 		before, _ := l.epochs.History().At(from - 1)
 		found := boundary{base: from, epoch: before, first: b.LeaderEpoch()}
 		ld.epochsFall = ld.epochsFall || before > b.LeaderEpoch() && ld.expectsOtherEpoch(found)
+		ld.epochsCut = true
 		l.epochs.truncate(b.BaseOffset())
 		l.epochs.noteBatch(e, from)
 		if b.LeaderEpoch() > ld.recoveredEpoch.Epoch {
