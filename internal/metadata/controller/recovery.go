@@ -47,7 +47,7 @@ type candidate struct {
 	end           *logend.End // nil until it has reported
 	bound         *logend.End // in place of end, if it is damaged
 	lacksPrefix   bool
-	base          logend.End // the eligible log with which it is to be compared, if any
+	base          logend.End // the log with which it is to be compared, if any
 	comparedWith  logend.End // the last base about which it has reported
 	holdsBase     bool       // it begins with comparedWith
 }
@@ -170,7 +170,7 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 		e.winner, e.isComplete = c.chooseCrashed(nowMs, img, id, t, crashed, hurry), true
 		kind = "recovery after a crash"
 	case complete || (hurry || majority) && !t.expected:
-		e.winner = r.winner(p, t)
+		e.winner = c.preferContinuation(nowMs, r, t.reported, r.winner(p, t))
 	}
 	v, _ := c.change(img, topic, id.Partition, p, e)
 	leader := leaderIn(v)
@@ -211,6 +211,32 @@ func (r *recovery) winner(p *image.Partition, t tally) int32 {
 		return silent[max(0, slices.IndexFunc(silent, func(b int32) bool { return slices.Contains(p.LastKnownELR, b) }))]
 	}
 	return r.findBest(ids)[0]
+}
+
+// preferContinuation returns best, or a replica whose log continues that of best, or nobody while best is being asked.
+//
+// A former leader reports the epoch in which it has led, even if it has appended nothing. So it outranks a longer log
+// that ends in the epoch of its last record, and that therefore holds all its records. Only the former leader can tell
+// in which epoch that record is.
+func (c *Core) preferContinuation(nowMs int64, r *recovery, reported []int32, best int32) int32 {
+	x := r.replicas[best]
+	longer := slices.DeleteFunc(slices.Clone(reported), func(id int32) bool {
+		return x.end == nil || r.replicas[id].end.Offset <= x.end.Offset || r.replicas[id].lacksPrefix
+	})
+	if len(longer) == 0 || x.end.Offset == 0 {
+		return best
+	}
+	rival := r.findBest(longer)[0]
+	x.base = logend.End{Epoch: r.replicas[rival].end.Epoch, Offset: x.end.Offset}
+	isOverdue := nowMs-max(x.liveSinceMs, r.replicas[rival].liveSinceMs) >= c.o.SessionTimeoutMs
+	switch {
+	case x.comparedWith == x.base && x.holdsBase:
+		return rival
+	case x.comparedWith == x.base || isOverdue:
+		return best
+	default:
+		return nobody
+	}
 }
 
 // findFurthest returns those of some damaged replicas whose files reach furthest.

@@ -345,3 +345,29 @@ func TestNewControllerGivesLeadershipsBack(t *testing.T) {
 		e.expect(400_000, 2)
 	})
 }
+
+// Broker 1 has led in epoch 6 and appended nothing. Only it knows whether its last record is of epoch 5.
+func TestFormerLeaderGivesWayOnlyToALogThatContinuesItsOwn(t *testing.T) {
+	for name, c := range map[string]struct {
+		holdsBase, isSilent bool
+		want                int32
+	}{
+		"continued":   {holdsBase: true, want: 2},
+		"diverged":    {want: 1},
+		"no response": {holdsBase: true, isSilent: true, want: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newRecoveryEnv(t, "")
+			e.do(createThree, killAll)
+			e.logs[1] = logend.Report{End: logend.End{Epoch: 6, Offset: 535}, HoldsBase: c.holdsBase}
+			e.holds(2, 5, 536)
+			e.holds(3, 5, 500)
+			e.ignoresComparisons = c.isSilent
+			e.start(1, 2, 3)
+			e.expect(longMs, c.want)
+			if want := (logend.End{Epoch: 5, Offset: 535}); c.isSilent && e.held[0].Partitions[0].Base != want {
+				t.Errorf("the controller has asked %+v", e.held)
+			}
+		})
+	}
+}
