@@ -282,6 +282,14 @@ func (d *deliveries) drained() bool {
 	return true
 }
 
+// sumBacklog counts the records that the start offsets have yet to pass.
+func (d *deliveries) sumBacklog() (records int64) {
+	for p, in := range d.w.inputs {
+		records += d.w.check.byID[in.id].end() - d.starts[p].last
+	}
+	return records
+}
+
 func (d *deliveries) broken(partition int32, offset int64, format string, args ...any) {
 	if d.record(partition, offset).inherited {
 		return

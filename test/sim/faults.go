@@ -416,8 +416,19 @@ func (w *World) well() bool {
 	return (!w.set.Workers || w.settled()) && (!w.set.Shares || w.check.shares.drained())
 }
 
+// awaitShareBacklog requires the share group to halve its backlog in time. With small fetches over a long link, it can
+// need the wait that follows for the rest.
+func (w *World) awaitShareBacklog() {
+	half := w.check.shares.sumBacklog() / 2
+	isHalved := func() bool { return w.check.shares.sumBacklog() <= half }
+	w.await(isHalved, "the share group has not halved its backlog")
+}
+
 // finish compares all of every log once the cluster is well.
 func (w *World) finish() {
+	if w.set.Shares {
+		w.awaitShareBacklog()
+	}
 	if !w.await(w.well, "the cluster has not recovered") {
 		return
 	}

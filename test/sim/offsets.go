@@ -36,6 +36,8 @@ type offsetCommit struct {
 	at      moment    // the newest committed metadata at that time
 	epoch   int32     // of the input's leader when it arrived
 	wallMs  int64     // by the coordinator's clock
+
+	knownLoss int32 // the epoch of the input's last loss of which the coordinator knew
 }
 
 func (o *offsets) input(k offsetKey) *truth { return o.w.check.byID[o.w.inputs[k.partition].id] }
@@ -45,6 +47,7 @@ func (o *offsets) noteCommits(n *node, req kmsg.Request) (done func()) {
 	var noted []*offsetCommit
 	note := func(k offsetKey, offset int64) {
 		c := &offsetCommit{offset: offset, epoch: o.input(k).newest.LeaderEpoch, wallMs: n.wall.Now().UnixMilli()}
+		c.knownLoss = n.q.Images().Image().Losses(o.input(k).id).Last().Epoch
 		noted, o.commits[k] = append(noted, c), append(o.commits[k], c)
 	}
 	switch q := req.(type) {
@@ -75,6 +78,9 @@ func (o *offsets) addFloor(k offsetKey, f floor) {
 func (o *offsets) checkFetched(k offsetKey, got floor) {
 	for _, f := range o.floors[k] {
 		if f.epoch <= got.epoch && f.since.Before(got.asked) && got.offset < f.offset && !o.mayGoBack(k, f, got.offset) {
+			if o.isDatedBehind(k, f.offset) {
+				o.w.endChecks(commitBehind)
+			}
 			o.w.fail("group %s, partition %d of the input: the committed offset went back from %d, in epoch %d of the coordinator, to %d in %d",
 				k.group, k.partition, f.offset, f.epoch, got.offset, got.epoch)
 		}
