@@ -74,6 +74,8 @@ type produceState struct {
 	isAbandoned  bool      // the request has ended while a batch waited for its check
 	stallEnd     time.Time // see awaitEndOfStall
 
+	turnWaits unbilledWaits // kept here, so that an append need not allocate its context
+
 	res kmsg.ProduceResponse
 	// rows backs the partitions of all of res.Topics. It never outgrows its capacity, so pointers to rows stay valid.
 	rows    []kmsg.ProduceResponseTopicPartition

@@ -22,7 +22,8 @@ func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (part
 	}
 	// A producer with acks=0 may close its connection as soon as it has sent, and never sends a batch again.
 	if s.acks != partition.AcksNone {
-		request.Wanted = unbilledWaits{keepTimerRunning(ctx), s.conn}
+		s.turnWaits = unbilledWaits{keepTimerRunning(ctx), s.conn}
+		request.Wanted = &s.turnWaits
 	}
 	if s.acks == partition.AcksAll {
 		request.Commits = &s.commits
