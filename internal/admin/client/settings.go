@@ -143,11 +143,10 @@ func Class(class string, have ...string) (string, error) {
 }
 
 // Settings that every client has, and that Open looks at or that need no word.
-// The last two lines are in every file that weir user settings writes.
+// The last line is in every file that weir user settings writes.
 var common = []string{
 	"bootstrap.servers", "client.id", "request.timeout.ms", "default.api.timeout.ms",
-	"socket.connection.setup.timeout.ms", "socket.connection.setup.timeout.max.ms",
-	"acks", "enable.idempotence",
+	"socket.connection.setup.timeout.ms", "acks", "enable.idempotence",
 }
 
 // idle names the settings that nobody has read: they have no effect.
