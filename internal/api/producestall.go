@@ -28,7 +28,7 @@ func (c CutOff) cannotCommit(r *partition.Replica) bool {
 // holds the connection, so a stall that ends in time reorders nothing. A quick refusal would use up the retries of some
 // clients, and others ask another broker for metadata only after a timeout.
 func (s *produceState) awaitEndOfStall(ctx context.Context, r *partition.Replica) bool {
-	if s.asksAnyBroker() {
+	if s.conn.Quirks().Has(software.AsksAnyBroker) {
 		return false
 	}
 	c := s.handler.Clock
@@ -54,14 +54,7 @@ func (s *produceState) refuseStalled(w *partitionWrite) {
 // endQueuedWaits follows a write that has timed out. The connection's later writes would each wait as long again.
 // They go on waiting if their retries could be stored twice.
 func (s *produceState) endQueuedWaits(w commitWait) {
-	if w.isIdempotent && s.handler.CutOff.cannotCommit(w.replica) && s.asksAnyBroker() {
+	if w.isIdempotent && s.handler.CutOff.cannotCommit(w.replica) && s.conn.Quirks().Has(software.AsksAnyBroker) {
 		w.replica.FailWaitsOf(s.conn, kerr.RequestTimedOut)
 	}
-}
-
-// asksAnyBroker reports whether the client retries without limit, and picks a random broker for each refresh of its
-// metadata. Such a client finds a successor without a timeout.
-func (s *produceState) asksAnyBroker() bool {
-	client := s.conn.Software()
-	return software.Identify(client.Name, client.Version) == software.FranzGo
 }

@@ -39,6 +39,9 @@ const (
 	RefreshesRarely
 	// HasFewRetries means that a producer fails a transaction after three closed connections.
 	HasFewRetries
+	// AsksAnyBroker means that a producer retries without limit, and picks a random broker for each refresh of its
+	// metadata. So it finds the successor of a leader that is cut off without a timeout.
+	AsksAnyBroker
 	// MayBeKafkaGo marks a client without a name. Only the fields of a fetch distinguish kafka-go's reader, which
 	// cannot read an empty batch, from the others.
 	MayBeKafkaGo
@@ -72,7 +75,7 @@ var known = []struct {
 		Librdkafka, FollowsMovedAddress,
 	},
 
-	{named("kgo"), FranzGo, TracksEpochs | NeedsNotLeaderCode | ValidatesWithOldEpoch},
+	{named("kgo"), FranzGo, TracksEpochs | NeedsNotLeaderCode | ValidatesWithOldEpoch | AsksAnyBroker},
 	{named("sarama"), Sarama, RefreshesRarely | HasFewRetries},
 	{named("kafka-python"), KafkaPython, 0},
 	{between(release{3, 0}, anyLater, "kafka-python"), KafkaPython, RefreshesOnFetchError},

@@ -18,7 +18,7 @@ func TestKnownSoftware(t *testing.T) {
 		{"confluent-kafka-go", "2.5.0", Librdkafka, librdkafka | FollowsMovedAddress},
 		{"confluent-kafka-python", "2.8.2", Librdkafka, librdkafka},
 		{"some-binding", "1.0-rdkafka-2.8.0", Librdkafka, librdkafka | FollowsMovedAddress},
-		{"kgo", "1.20.0", FranzGo, TracksEpochs | NeedsNotLeaderCode | ValidatesWithOldEpoch},
+		{"kgo", "1.20.0", FranzGo, TracksEpochs | NeedsNotLeaderCode | ValidatesWithOldEpoch | AsksAnyBroker},
 		{"sarama", "1.61.1", Sarama, RefreshesRarely | HasFewRetries},
 		{"kafka-python", "2.2.0", KafkaPython, 0},
 		{"kafka-python", "3.0.13", KafkaPython, RefreshesOnFetchError},
