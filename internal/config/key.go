@@ -118,6 +118,8 @@ type Key struct {
 	// Decider and Agreement say how the nodes' values of an honoured broker key relate.
 	Decider   Decider
 	Agreement Agreement
+	// Risk says what a change of a dynamic key can harm.
+	Risk Risk
 	// Creates names the internal topic that takes the value once, at its creation, as the key CreatesKey or as Partitions.
 	Creates, CreatesKey string
 	// Synonyms are the broker keys that supply the value, most specific first. For a topic or group key it is what

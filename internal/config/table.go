@@ -121,15 +121,18 @@ func parseTable(text string) (*table, error) {
 
 func parseKey(scope Scope, line string) (*Key, error) {
 	f := strings.Split(line, "\t")
-	if len(f) != 10 || scope == 0 {
-		return nil, fmt.Errorf("%d columns, want 10 under a ## heading", len(f))
+	if len(f) != 11 || scope == 0 {
+		return nil, fmt.Errorf("%d columns, want 11 under a ## heading", len(f))
 	}
 	for i, s := range f {
 		if s == "-" {
 			f[i] = ""
 		}
 	}
-	k := &Key{Name: f[0], Scope: scope, Valid: f[3], Decider: Decider(f[7]), Agreement: Agreement(f[8]), Doc: f[9]}
+	k := &Key{
+		Name: f[0], Scope: scope, Valid: f[3], Decider: Decider(f[7]), Agreement: Agreement(f[8]), Risk: Risk(f[9]),
+		Doc: f[10],
+	}
 	for t := TypeBoolean; t <= TypePassword; t++ {
 		if t.String() == f[1] {
 			k.Type = t
@@ -166,6 +169,9 @@ func parseKey(scope Scope, line string) (*Key, error) {
 		return nil, err
 	}
 	if err := k.checkDecider(); err != nil {
+		return nil, err
+	}
+	if err := k.checkRisk(); err != nil {
 		return nil, err
 	}
 	k.Synonyms = synonymsOf(scope, k.Name)
