@@ -1,10 +1,10 @@
 // Package keyed finds the partitions that a record with a key belongs in, for weir produce and the console. Client
-// libraries hash keys differently and brokers do not know how, so the topic's records must tell.
+// libraries hash keys differently and brokers do not know how, so the topic's records must tell. The rule has no
+// statistics: a hash fits if it puts each of the newest keys where it is, and all hashes that fit must agree.
 //
 //	keyed.go   Placer
 //	hash.go    the hashes of the common libraries
 //	sample.go  reads the newest keys, and places a key by them
-//	infer.go   which hashes fit such keys
 //	search.go  finds the partitions that hold a key, for tombstones
 //	form.go    notices a tombstone whose key is not encoded like the others
 package keyed
@@ -44,9 +44,9 @@ type Placer struct {
 	strays *strays
 }
 
-// Reload forgets what is known, for a topic that has gained partitions.
+// Reload follows a topic that has gained partitions. Its producers keep their hash, so the sample stays true.
 func (p *Placer) Reload(ctx context.Context) error {
-	p.sample, p.strays = nil, nil
+	p.strays = nil
 	return p.Reader.Reload(ctx)
 }
 
@@ -62,7 +62,7 @@ func (p *Placer) Place(ctx context.Context, key []byte) (int32, error) {
 	if err := p.loadSample(ctx); err != nil {
 		return 0, err
 	}
-	return p.sample.locate(key)
+	return p.sample.locate(key, count)
 }
 
 func (p *Placer) loadSample(ctx context.Context) (err error) {

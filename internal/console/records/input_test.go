@@ -77,7 +77,8 @@ func TestProduceAgainKeepsThePartitionOnlyWithTheKey(t *testing.T) {
 	flag := func(partition int) string { return fmt.Sprint("--partition ", partition) }
 	r.Expect(r.Submit(form, action, "value", "other"), flag(stored))
 	r.Expect(r.Submit(form, action, "key", "new", "partition", fmt.Sprint(stored)), flag(stored))
-	preview := r.Submit(form, action, "key", "new")
+	r.Expect(r.Submit(form, action, "key", "new"), "Choose a key hash") // the old key fits no hash
+	preview := r.Submit(form, action, "key", "new", "partitioner", "crc32")
 	r.Expect(preview, flag(byKey("new")))
 	r.Expect(r.Submit(r.Get(linkTo(preview, "Edit")), action, "value", "corrected"), "new", flag(byKey("new")))
 	r.Expect(r.Submit(form, action, "partition", "9"), "Check your input", "no partition")

@@ -15,6 +15,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/decode"
 	"weir/internal/admin/reader"
+	"weir/internal/admin/keyed"
 	"weir/internal/admin/schemas"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short/shorttest"
@@ -119,7 +120,7 @@ func TestTombstoneInAnotherEncodingIsRefused(t *testing.T) {
 		write(latest, `{"id":2}|v`, 0, "Wrote 1")
 		write(latest, `{"id":1}|`, 1, "several schemas")
 		write(first, `{"id":1}|`, 0, "Wrote 1")
-		write(schemas.Choice{}, "text|v", 0, "Wrote 1")
+		f.expect(Options{Topic: topic, KeySeparator: "|", Partitioner: keyed.Murmur2}, "text|v", 0, "Wrote 1")
 		write(schemas.Choice{}, "text|", 0, "Wrote 1")
 	}
 }

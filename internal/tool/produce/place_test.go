@@ -122,9 +122,9 @@ func TestKeysFollowTheTopicsProducers(t *testing.T) {
 		f.expect(Options{Topic: topic, KeySeparator: ":", Tombstone: true}, "user0:\nuser1:\nuser2:\n", 0, "Wrote 3")
 		f.expectTombstones(topic, 3, func(key []byte) []int32 { return []int32{h.Partition(key, 7)} })
 	}
-	for n := range 4 {
-		o := Options{Topic: "empty", Key: user(n), Value: []byte("v")}
-		f.expect(o, "", 0, writtenTo("empty", keyed.Murmur2, user(n), 7))
+	for range 2 {
+		o := Options{Topic: "empty", Key: user(0), Value: []byte("v")}
+		f.expect(o, "", 0, writtenTo("empty", keyed.Murmur2, user(0), 7))
 	}
 	f.fill("single", 3, keyed.CRC32, 1)
 	f.expect(Options{Topic: "single", Key: user(0), Value: []byte("v")}, "", 0, "single-0 at")
@@ -165,7 +165,7 @@ func TestUnknownPartitionIsRefused(t *testing.T) {
 	fresh := Options{Topic: "t", Key: []byte("new"), Value: []byte("v")}
 	f.expect(fresh, "", 1, "after writing 0 records", "none of the common hashes", "--partitioner")
 	f.expect(Options{Topic: "t", Key: fresh.Key, Tombstone: true}, "", 1, "no partition holds the key")
-	f.expect(Options{Topic: "t", Key: user(35), Value: []byte("v")}, "", 0, "t-3 at")
+	f.expect(Options{Topic: "t", Key: user(35), Value: []byte("v")}, "", 1, "none of the common hashes")
 	f.expect(Options{Topic: "t", Key: user(45), Tombstone: true}, "", 0, "t-4 at")
 	f.expect(Options{Topic: "t"}, "without a key", 0)
 	f.properties = []string{"partitioner.ignore.keys=true"}
@@ -178,15 +178,26 @@ func TestUnknownPartitionIsRefused(t *testing.T) {
 	f.expect(fresh, "", 1, `"md5" is not one of`)
 }
 
+// Idempotence says nothing about the hash, because librdkafka and Sarama can have it too.
 func TestOneKeyThatFitsTwoHashes(t *testing.T) {
-	f := start(t, weirtest.Topic("idempotent", 7), weirtest.Topic("plain", 7))
-	plain := f.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite())
-	for topic, c := range map[string]*client.Client{"idempotent": f.Client, "plain": plain} {
-		both := &kgo.Record{Topic: topic, Partition: 6, Key: []byte("new"), Value: []byte("v")} // murmur2 and crc32
-		f.Check(c.ProduceSync(t.Context(), both).FirstErr())
+	f := start(t, weirtest.Topic("t", 7))
+	both := &kgo.Record{Topic: "t", Partition: 6, Key: []byte("new"), Value: []byte("v")}
+	f.Check(f.ProduceSync(t.Context(), both).FirstErr())
+	f.expect(Options{Topic: "t", KeySeparator: ":"}, "new:v\nother:v", 1, "after writing 1 record", "murmur2 and crc32")
+}
+
+func TestKeysBehindRecordsWithoutKeys(t *testing.T) {
+	f := start(t, weirtest.Topic("long", 2), weirtest.Topic("short", 2))
+	f.fill("long", 40, keyed.CRC32, 2)
+	var records []*kgo.Record
+	for n := range int32(4000) {
+		records = append(records, &kgo.Record{Topic: "long", Partition: n % 2, Value: []byte("v")})
 	}
-	f.expect(Options{Topic: "idempotent", KeySeparator: ":"}, "other:v", 0, "idempotent-1 at")
-	f.expect(Options{Topic: "plain", KeySeparator: ":"}, "new:v\nother:v", 1, "after writing 1 record", "may be chance")
+	records = append(records, &kgo.Record{Topic: "short", Value: []byte("v")})
+	f.Check(f.ProduceSync(t.Context(), records...).FirstErr())
+	f.expect(Options{Topic: "long", Key: user(0), Value: []byte("v")}, "", 1, "have no keys", "--partitioner")
+	f.expect(Options{Topic: "short", Key: user(0), Value: []byte("v")}, "", 0,
+		writtenTo("short", keyed.Murmur2, user(0), 2))
 }
 
 func TestSampleIsNoUseOfTheTopic(t *testing.T) {
