@@ -30,8 +30,7 @@ func (r *run) readACLs(ctx context.Context) {
 	}
 	// The right to read ACLs is also the right to list all groups.
 	if !r.checkCode("ACLs, and any topics and groups that they hide,", res.ErrorCode) {
-		r.mayHideTopics = true
-		r.checkHiddenTopics(ctx, nil)
+		r.mayHideTopics, r.denied.ACLs = true, true
 		return
 	}
 	for _, resource := range res.Resources {
@@ -58,7 +57,7 @@ func (r *run) checkHiddenTopics(ctx context.Context, resources []kmsg.DescribeAC
 			literals = append(literals, resource.ResourceName)
 		}
 	}
-	patterns, err := chooseProbes(r.Options, slices.Collect(maps.Keys(r.topics)), literals, prefixes)
+	patterns, err := chooseProbes(r.Options, literals, prefixes)
 	if err != nil {
 		r.abort(fmt.Errorf("checking whether ACLs hide topics: %w", err))
 		return
@@ -76,7 +75,7 @@ func (r *run) checkHiddenTopics(ctx context.Context, resources []kmsg.DescribeAC
 		name := textOf(row.Topic)
 		r.mayHideTopics = true
 		hidden[patterns[name]] = true
-		r.lacksTopics = r.lacksTopics || r.selects(name)
+		r.denied.Topics = r.denied.Topics || r.selects(name)
 	}
 	for _, pattern := range slices.Sorted(maps.Keys(hidden)) {
 		r.omissions.add("Any topics that this client may not describe are left out", pattern)

@@ -53,6 +53,7 @@ func (r *run) readGroups(ctx context.Context, into map[string]backup.Group) erro
 			into[g.ID] = g.Group
 		case isDenied(g.err) || errors.Is(g.err, kerr.UnsupportedVersion):
 			r.omit("The offsets of some groups", g.err, g.ID)
+			r.denied.Groups = r.denied.Groups || isDenied(g.err)
 		default:
 			err = cmp.Or(err, g.err)
 		}
@@ -72,6 +73,7 @@ func (r *run) listGroups(ctx context.Context) ([]*groupRead, error) {
 		errs[i] = kerr.ErrorForCode(res.ErrorCode)
 		if isDenied(errs[i]) {
 			r.omit("Groups", errs[i], "")
+			r.denied.Groups = true
 			errs[i] = nil
 		}
 		for _, row := range res.Groups {

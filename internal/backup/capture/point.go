@@ -72,7 +72,7 @@ func (r *run) assemble(c *cut) *Result {
 			r.previous.Number), "")
 	}
 	result := &Result{Point: &r.point, CopiedBytes: r.copiedBytes, Notes: r.notes.list()}
-	result.MayHideTopics, result.LacksTopics = r.mayHideTopics, r.lacksTopics
+	result.MayHideTopics, result.Denied = r.mayHideTopics, r.denied
 	var faults remarks
 	wasSelected := map[string]bool{}
 	for _, t := range r.previous.Topics {

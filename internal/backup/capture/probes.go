@@ -16,8 +16,6 @@ const (
 	unusedName = "any-other-topic"
 	// topicRunes are all that a topic's name may hold.
 	topicRunes = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_."
-	// maxGuesses limits the beginnings that are tried if the ACLs are unknown.
-	maxGuesses = 5000
 	// maxStates limits one search. Only an exclusion can need exponentially many.
 	maxStates = 20_000
 )
@@ -26,14 +24,9 @@ var errIntricate = errors.New("the patterns that select and exclude topics are t
 
 // chooseProbes returns names to ask for, each with the pattern that it stands for. literals and prefixes are the topic
 // patterns of the ACLs. ACLs treat all names alike that have no literal ACL and the same longest prefix, so one
-// selected name shows whether any of its kind is hidden. If the client cannot read the ACLs, it can only try each way
-// through its patterns.
-func chooseProbes(o Options, visible, literals, prefixes []string) (map[string]string, error) {
-	knowsACLs, avoided := len(literals)+len(prefixes) > 0, literals
-	if !knowsACLs {
-		avoided = visible // each may have a literal ACL
-	}
-	s, err := newNameSearch(o, avoided, prefixes)
+// selected name shows whether any of its kind is hidden.
+func chooseProbes(o Options, literals, prefixes []string) (map[string]string, error) {
+	s, err := newNameSearch(o, literals, prefixes)
 	if err != nil {
 		return nil, err
 	}
@@ -46,20 +39,12 @@ func chooseProbes(o Options, visible, literals, prefixes []string) (map[string]s
 	for _, prefix := range prefixes {
 		probes[prefix+unusedName] = prefix + "*"
 	}
-	beginnings := s.prefixes
-	if !knowsACLs {
-		beginnings = s.guessPrefixes()
-	}
-	for _, beginning := range append([]string{""}, beginnings...) {
+	for _, beginning := range append([]string{""}, s.prefixes...) {
 		name, err := s.find(beginning)
 		if err != nil {
 			return nil, err
 		}
-		if name == "" {
-			continue
-		}
-		probes[name] = "*"
-		if _, isOfACL := slices.BinarySearch(s.prefixes, beginning); isOfACL {
+		if name != "" {
 			probes[name] = beginning + "*"
 		}
 	}
@@ -135,31 +120,6 @@ func (s *nameSearch) find(prefix string) (string, error) {
 		}
 	}
 	return "", nil
-}
-
-// guessPrefixes returns beginnings that together take each step of the patterns, with its first and last character.
-func (s *nameSearch) guessPrefixes() (guesses []string) {
-	queue, seen := s.begin(""), map[string]bool{}
-	for ; len(queue) > 0 && len(guesses) < maxGuesses; queue = queue[1:] {
-		var states []string
-		last := map[string]string{}
-		for _, r := range topicRunes {
-			for _, next := range s.advance(queue[0], r) {
-				state := next.describeState()
-				if last[state] == "" {
-					states, guesses = append(states, state), append(guesses, next.name)
-				}
-				if !seen[state] {
-					queue = append(queue, next)
-				}
-				seen[state], last[state] = true, next.name
-			}
-		}
-		for _, state := range states {
-			guesses = append(guesses, last[state])
-		}
-	}
-	return guesses
 }
 
 func (s *nameSearch) begin(prefix string) []cursor {

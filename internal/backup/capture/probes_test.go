@@ -20,7 +20,6 @@ func TestProbesFindAHiddenTopicOnlyIfThereCanBeOne(t *testing.T) {
 		topics, exclude string
 		allowed, denied string // names, and prefixes that end in *
 		isHidden        bool
-		needsACLs       bool // to see that
 	}{
 		{topics: "orders|pay-[0-9]+", allowed: "orders", isHidden: true},
 		{topics: "orders|pay-[0-9]+", allowed: "orders pay-*"},
@@ -29,7 +28,7 @@ func TestProbesFindAHiddenTopicOnlyIfThereCanBeOne(t *testing.T) {
 		{topics: ".*-events", allowed: "ord*", isHidden: true},
 		{topics: ".*-events", allowed: "*"},
 		{topics: ".*-events", allowed: "*", denied: "secret"},
-		{topics: ".*-events", allowed: "*", denied: "secret*", isHidden: true, needsACLs: true},
+		{topics: ".*-events", allowed: "*", denied: "secret*", isHidden: true},
 		{topics: ".*-events", exclude: "secret.*", allowed: "*", denied: "secret*"},
 		{topics: "(ord|pay)-[0-9]+", allowed: "ord*", isHidden: true},
 		{topics: "(ord|pay)-[0-9]+", allowed: "pay*", isHidden: true},
@@ -38,7 +37,7 @@ func TestProbesFindAHiddenTopicOnlyIfThereCanBeOne(t *testing.T) {
 		{topics: `ord\b.*`, allowed: "ord ord-* ord.*"},
 		{topics: ".*a.{30}", allowed: "ord*", isHidden: true},
 		{topics: "ord.*", allowed: "ord*"},
-		{topics: "ord.*", allowed: "ord*", denied: "ord-x", isHidden: true, needsACLs: true},
+		{topics: "ord.*", allowed: "ord*", denied: "ord-x", isHidden: true},
 		{exclude: "[^o].*", allowed: "ord*", isHidden: true},
 		{exclude: "[^o].*", allowed: "o*"},
 		{exclude: "any.*", allowed: "ord*", isHidden: true},
@@ -59,7 +58,7 @@ func TestProbesFindAHiddenTopicOnlyIfThereCanBeOne(t *testing.T) {
 					literals = append(literals, p)
 				}
 			}
-			probes, err := chooseProbes(o, []string{"orders"}, literals, prefixes)
+			probes, err := chooseProbes(o, literals, prefixes)
 			got := false
 			for name := range probes {
 				got = got || o.selects(name) && (!covers(c.allowed, name) || covers(c.denied, name))
@@ -69,15 +68,12 @@ func TestProbesFindAHiddenTopicOnlyIfThereCanBeOne(t *testing.T) {
 			}
 		}
 		check(c.allowed+" "+c.denied, c.isHidden)
-		if !c.needsACLs {
-			check("", c.isHidden)
-		}
 	}
 }
 
 func TestSearchForProbesIsBounded(t *testing.T) {
 	o := Options{Topics: compileWhole("[ab]{40}"), Exclude: compileWhole(".*a.{30}")}
-	if _, err := chooseProbes(o, nil, []string{"*"}, nil); !errors.Is(err, errIntricate) {
+	if _, err := chooseProbes(o, []string{"*"}, nil); !errors.Is(err, errIntricate) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -71,8 +71,14 @@ type Result struct {
 	RecopyPending bool
 	// MayHideTopics is set if ACLs may keep the client from seeing all topics.
 	MayHideTopics bool
-	// LacksTopics is set if they hide names that the options select.
-	LacksTopics bool
+	Denied        Denied
+}
+
+// Denied says what a point lacks because the client may not describe it.
+type Denied struct {
+	Topics bool // ACLs hide names that the options select
+	Groups bool
+	ACLs   bool // and so perhaps topics and groups, which only the ACLs would show
 }
 
 type run struct {
@@ -100,7 +106,7 @@ type run struct {
 
 	omissions, notes remarks
 	mayHideTopics    bool
-	lacksTopics      bool
+	denied           Denied
 
 	mu          sync.Mutex
 	copiedBytes int64

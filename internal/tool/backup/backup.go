@@ -126,8 +126,7 @@ var (
 	errIncomplete = errors.New("the point is incomplete, so restoring the topics with faults needs --allow-gaps")
 	errExpiry     = errors.New("old points could not be deleted")
 	errNoTopics   = errors.New("no topic was backed up")
-	errHidden     = errors.New("the point lacks the topics that this client may not describe; " +
-		"allow it DESCRIBE on them, or leave them out with --topics or --exclude-topics")
+	errHidden     = errors.New("the point lacks what this client may not describe")
 )
 
 // repeat ends only with ctx, or for another cluster or writer.
@@ -166,8 +165,8 @@ func (s *session) runOnce(ctx context.Context) (err error) {
 	if !result.RecopyPending {
 		s.o.Recopy = Patterns{}
 	}
-	topicsErr := s.checkTopics(result)
-	if topicsErr == nil {
+	contentsErr := s.checkContents(result)
+	if contentsErr == nil {
 		s.metrics.notePoint(result.Point.Summary)
 	}
 	if s.o.Retention.Keep > 0 {
@@ -178,17 +177,24 @@ func (s *session) runOnce(ctx context.Context) (err error) {
 	if result.Point.Incomplete {
 		return errIncomplete
 	}
-	return topicsErr
+	return contentsErr
 }
 
-// checkTopics keeps a mistake that leaves out topics from passing for a backup. A cluster may have none, though.
-func (s *session) checkTopics(result *capture.Result) error {
+// checkContents keeps a mistake that leaves something out from passing for a backup. A cluster may have no topics,
+// though.
+func (s *session) checkContents(result *capture.Result) error {
 	topics := result.Point.Topics
 	if len(topics) == 0 && result.MayHideTopics {
 		return fmt.Errorf("%w, and this client lacks rights; weir backup --help lists them", errNoTopics)
 	}
-	if result.LacksTopics {
-		return errHidden
+	switch denied := result.Denied; {
+	case denied.ACLs:
+		return fmt.Errorf("%w: the ACLs, and whatever they hide; allow it DESCRIBE on the cluster", errHidden)
+	case denied.Topics:
+		const advice = "allow it DESCRIBE on them, or leave them out with --topics or --exclude-topics"
+		return fmt.Errorf("%w: some topics; %s", errHidden, advice)
+	case denied.Groups:
+		return fmt.Errorf("%w: the offsets of groups; allow it DESCRIBE on all groups", errHidden)
 	}
 	if s.o.Topics.union != nil && !matchesAny(s.o.Topics.union, topics) {
 		return fmt.Errorf("%w, because --topics selects none", errNoTopics)
