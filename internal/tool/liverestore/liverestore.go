@@ -12,6 +12,7 @@
 //	groups.go    the groups' positions
 //	running.go   the groups that have members
 //	settings.go  settings, protections, quotas and ACLs
+//	access.go    who gains access through another name
 //	holds.go     stores and reads the work for --finish
 //	finish.go    --finish, and what it does for share groups
 //	retention.go gives topics their retention back

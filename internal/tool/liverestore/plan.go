@@ -335,6 +335,9 @@ func (s *session) preview(ctx context.Context) (obstacles []error, _ error) {
 		return nil, err
 	}
 	s.previewGroups(groups)
+	for _, t := range s.plan.Topics {
+		s.warnOfWiderAccess(ctx, t)
+	}
 	shortage := s.previewSpace(ctx)
 	obstacles = []error{backupcli.CheckFaults(s.plan, s.o.AllowGaps), s.checkStopped(ctx, groups), shortage}
 	if s.o.Execute && errors.Join(obstacles...) == nil {

@@ -199,12 +199,7 @@ func (s *session) addQuota(ctx context.Context, quota backup.Quota) error {
 // addACLs grants nothing until all denials are stored. An ACL that exists already stays as it is.
 func (s *session) addACLs(ctx context.Context) error {
 	var denials, grants []acl.Entry
-	for _, a := range s.point.ACLs {
-		entry := acl.Entry{
-			ResourceType: kmsg.ACLResourceType(a.ResourceType), ResourceName: a.Resource,
-			Pattern: kmsg.ACLResourcePatternType(a.PatternType), Principal: a.Principal, Host: a.Host,
-			Operation: kmsg.ACLOperation(a.Operation), Permission: kmsg.ACLPermissionType(a.Permission),
-		}
+	for _, entry := range s.listOldACLs() {
 		if entry.Permission == kmsg.ACLPermissionTypeDeny {
 			denials = append(denials, entry)
 		} else {

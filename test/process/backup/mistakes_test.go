@@ -64,6 +64,7 @@ func TestMistakes(t *testing.T) {
 		"patterns":       mistypePatterns,
 		"credentials":    useWrongCredentials,
 		"hidden topics":  hideTopics,
+		"another name":   restoreUnderAnotherName,
 		"log directory":  writeIntoLogDirectory,
 		"lost objects":   loseObjects,
 		"failing writes": shortenKeepWhileWritesFail,
@@ -94,9 +95,20 @@ func useWrongCredentials(o operator) {
 
 func hideTopics(o operator) {
 	const allow = "acls --add --allow-principal User:shop --operation Read --operation DescribeConfigs "
+	const allowDescribe = "acls --add --allow-principal User:shop --operation Describe "
 	o.run(0, allow+"--topic ord --resource-pattern-type prefixed")
 	o.user = "shop"
-	const lacks = "the point lacks the topics that this client may not describe"
+	o.backUp(1, "--topics orders", "may not describe: the ACLs")
+	asAdmin := func(command string) {
+		admin := o
+		admin.user = testnode.AdminUser
+		admin.run(0, command)
+	}
+	asAdmin(allowDescribe + "--cluster")
+	asAdmin("consume orders -g billing")
+	o.backUp(1, "--topics orders", "may not describe: the offsets of groups")
+	asAdmin(allowDescribe + "--group *")
+	const lacks = "may not describe: some topics"
 	o.backUp(1, "", lacks, "1 topic")
 	o.backUp(1, "--topics orders,users", lacks)
 	o.backUp(1, "--topics orders,us.*", lacks)
@@ -106,6 +118,17 @@ func hideTopics(o operator) {
 	o.backUp(1, "--topics orders --topics .*-events", lacks)
 	o.backUp(1, "--exclude-topics [^o].*", lacks) // "other" would be hidden
 	o.backUp(0, "--topics ord.*,us.* --exclude-topics u.*")
+}
+
+func restoreUnderAnotherName(o operator) {
+	o.run(0, "acl allow analyst read --topic * --yes")
+	o.run(0, "acl deny analyst read --topic users --yes")
+	o.backUp(0, "--topics users")
+	restore := "restore --from " + o.dir + " --point 1 --topic users --as old-users --no-groups --execute"
+	o.run(1, restore, "A DENY for User:analyst applies to users")
+	o.run(0, "acl deny analyst read --topic old-users --yes")
+	o.run(0, restore, "Restored 1 topic")
+	o.run(0, "topic delete old-users --yes")
 }
 
 func writeIntoLogDirectory(o operator) {
