@@ -26,6 +26,8 @@ OAuth, Kerberos or certificates. weir acl gives users their rights.`,
 	ifNotExists := create.Flags().Bool("if-not-exists", false, "leave a user who exists unchanged, without an error")
 	set := &cobra.Command{Use: "set-password USER", Short: "Replace a user's password"}
 	next := addCredentialFlags(set, "those that the user has", "as before")
+	set.Flags().BoolVar(&next.Revokes, "revoke", false,
+		"close the user's connections now instead of in an hour, and end its delegation tokens")
 	remove := &cobra.Command{Use: "delete USER...", Short: "Delete users", Args: arguments(1, -1)}
 	purge := remove.Flags().Bool("purge", false, "also delete the ACLs and quotas that name them")
 	cmd.AddCommand(

@@ -102,7 +102,8 @@ type PasswordPlan struct {
 	Inherited UserAccess // of a new user, with the ACLs for all users
 	Risks     []Risk
 
-	hashed []SCRAMPassword
+	hashed  []SCRAMPassword
+	revokes bool
 }
 
 // PlanPassword plans to store a password for the chosen mechanisms. The plan holds only its hashes.
@@ -145,14 +146,34 @@ func PlanPassword(
 	return p, nil
 }
 
+// AddRevocation makes the plan end the user's open connections and delegation tokens at once. Brokers do that when a
+// user loses its last password, so the plan deletes all of them before it stores the new one.
+func (p *PasswordPlan) AddRevocation(j Judge) error {
+	if p.User == j.Caller {
+		return cli.Misusef("you cannot revoke your own login, because the command needs it to store the new password")
+	}
+	p.revokes, p.Risks = true, j.JudgePasswords(p.User, p.Old.Mechanisms()...)
+	return nil
+}
+
 // Apply stores the password.
 func (p *PasswordPlan) Apply(ctx context.Context, c *client.Client) error {
 	if err := checkPasswords(ctx, c, map[string]Passwords{p.User: p.Old}); err != nil {
 		return err
 	}
-	return alterEach(p.User, p.New.Mechanisms(), func(i int) error {
+	if p.revokes {
+		deletion := UserDeletion{Users: map[string]Passwords{p.User: p.Old}}
+		if _, err := deletion.deletePasswords(ctx, c, []string{p.User}); err != nil {
+			return err
+		}
+	}
+	err := alterEach(p.User, p.New.Mechanisms(), func(i int) error {
 		return AlterSCRAM(ctx, c, p.User, p.hashed[i:i+1], nil)
 	})
+	if err != nil && p.revokes {
+		return stopHalfway(err, "the old password is gone, so run weir user create if %s now has none", p.User)
+	}
+	return err
 }
 
 func checkPasswords(ctx context.Context, c *client.Client, planned map[string]Passwords) error {

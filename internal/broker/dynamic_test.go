@@ -101,6 +101,9 @@ func elsewhere() map[string]string {
 		"weir.topic.rule.min.retention.ms":    rules,
 		"weir.topic.rule.name.pattern":        rules,
 
+		"sasl.enabled.mechanisms":                "login_test.go",
+		"sasl.kerberos.principal.to.local.rules": "secure/grants_test.go",
+
 		"errors.deadletterqueue.auto.create.topics.enable": "../../test/process/cluster/deadletters_test.go",
 		"errors.deadletterqueue.topic.name.prefix":         "../../test/process/cluster/deadletters_test.go",
 		"errors.deadletterqueue.group.enable":              "../api/shareletters_test.go",

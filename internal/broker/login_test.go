@@ -254,11 +254,11 @@ func TestDynamicLoginSettingsAreValidated(t *testing.T) {
 	}
 }
 
-func TestStoredLoginSettingsApplyAtTheNextStart(t *testing.T) {
+func TestStoredLoginSettingsApplyAtOnceAndAtTheNextStart(t *testing.T) {
 	t.Parallel()
 	const prefix, key = "listener.name.users.", "plain.sasl.jaas.config"
 	disk := formatted(t, saslNodeProperties)
-	// run starts the node, checks which password it accepts, and makes a change.
+	// run starts the node, makes a change, and waits until it accepts only one password.
 	run := func(more, valid, invalid string, change func(*kgo.Client, *logBuffer) error) {
 		t.Helper()
 		logs := new(logBuffer)
@@ -272,13 +272,12 @@ func TestStoredLoginSettingsApplyAtTheNextStart(t *testing.T) {
 		if err := change(c, logs); err != nil {
 			t.Fatal(err)
 		}
-		_, accepted := logIn(t, b, plainLogin(marker+valid))
-		if _, refused := logIn(t, b, plainLogin(marker+invalid)); accepted != nil || refused == nil {
-			t.Errorf("password %s: %v; password %s: %v", valid, accepted, invalid, refused)
+		awaitRefusal(t, b, plainLogin(marker+invalid))
+		if _, err := logIn(t, b, plainLogin(marker+valid)); err != nil {
+			t.Errorf("password %s: %v", valid, err)
 		}
 	}
-	run("", "-old", "-new", func(c *kgo.Client, logs *logBuffer) error {
-		defer awaitLog(t, logs, "key="+prefix+key+` reason="the listener keeps its login settings until the broker restarts"`)
+	run("", "-new", "-old", func(c *kgo.Client, _ *logBuffer) error {
 		return alterTLSNode(t.Context(), c, prefix, map[string]string{key: "PlainLoginModule required user_jo=MARKER-new;"})
 	})
 	run("", "-new", "-old", func(c *kgo.Client, logs *logBuffer) error {
@@ -302,4 +301,59 @@ func TestStoredLoginSettingsApplyAtTheNextStart(t *testing.T) {
 		return err
 	})
 	run(changed, "-new", "-old", func(*kgo.Client, *logBuffer) error { return nil })
+}
+
+func awaitRefusal(t *testing.T, b *broker.Broker, m sasl.Mechanism) {
+	t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for range time.Tick(5 * time.Millisecond) {
+		if _, err := logIn(t, b, m); err != nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal("the login still works")
+		}
+	}
+}
+
+func TestRemovedMechanismStopsWorking(t *testing.T) {
+	t.Parallel()
+	b, err := startNode(t, saslNodeProperties, formatted(t, saslNodeProperties), new(logBuffer))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stopNode(t, b)
+	c := newClient(t, b)
+	defer c.Close()
+	if _, err := logIn(t, b, plainLogin(marker+"-old")); err != nil {
+		t.Fatal(err)
+	}
+	if err := alterTLSNode(t.Context(), c, "", map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER"}); err != nil {
+		t.Fatal(err)
+	}
+	awaitRefusal(t, b, plainLogin(marker+"-old"))
+}
+
+func TestLoginChangeBetweenNodesIsRefused(t *testing.T) {
+	t.Parallel()
+	const jaas = `PlainLoginModule required username="jo" password="MARKER-old" user_jo="MARKER-old";`
+	const properties = saslNodeProperties + "inter.broker.listener.name=USERS\n" +
+		"sasl.mechanism.inter.broker.protocol=PLAIN\nlistener.name.users.plain.sasl.jaas.config=" + jaas + "\n"
+	b, err := startNode(t, properties, formatted(t, properties), new(logBuffer))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stopNode(t, b)
+	c := newClient(t, b)
+	defer c.Close()
+	const key = "sasl.enabled.mechanisms"
+	err = alterTLSNode(t.Context(), c, "listener.name.users.", map[string]string{key: "PLAIN"})
+	if err == nil || !strings.Contains(err.Error(), "only from the configuration file") {
+		t.Errorf("a change that the listener would ignore: %v", err)
+	}
+	for prefix, value := range map[string]string{"users": "PLAIN,OAUTHBEARER", "extra": "PLAIN"} {
+		if err := alterTLSNode(t.Context(), c, "listener.name."+prefix+".", map[string]string{key: value}); err != nil {
+			t.Errorf("%s=%s for listener %s: %v", key, value, prefix, err)
+		}
+	}
 }

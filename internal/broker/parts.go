@@ -28,7 +28,7 @@ func (b *Broker) parts() []part {
 		{check: b.checkStorage, start: b.openDirs, run: b.recover, stop: stops{closing: b.closeDirs}},
 		{run: func(ctx context.Context) error { return b.dirs.Watch(ctx) }},
 		{start: try(b.peers.LoadCredentials), run: b.security.WatchFiles},
-		{run: b.security.WatchTokens}, // apart, because reading a file may hang
+		{run: b.security.WatchGrants}, // apart, because reading a file may hang
 		{
 			start: try(b.openQuorum), run: func(ctx context.Context) error { return b.quorum.Run(ctx) },
 			stop: stops{detaching: b.closeQuorum, closing: b.closeMetalog},

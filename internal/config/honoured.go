@@ -51,8 +51,6 @@ func NotTaken(name string) string {
 		return k.ByDesign
 	case !k.Honoured:
 		return "Weir does not honour this key yet"
-	case name == "sasl.enabled.mechanisms", name == "sasl.kerberos.principal.to.local.rules":
-		return "a running listener keeps its login settings"
 	case k.atStartOnly:
 		return fileOnlyReason
 	}

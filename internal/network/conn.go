@@ -94,7 +94,7 @@ type Conn struct {
 	running      charge   // of the request inside Handle
 	session      *session // nil without SASL
 	loginMemory  loginMemory
-	stopWatch    func() bool // see watchGrant
+	stopWatches  []func() bool // see watchGrant
 
 	// writing
 	out           []byte // encoded responses that are not sent yet
@@ -116,13 +116,13 @@ type knownSoftware struct {
 }
 
 func newConn(s *Server, l *boundListener, nc net.Conn) (*Conn, error) {
-	c := &Conn{srv: s, listener: l.name, bound: l, socket: nc, nc: nc, security: &l.security}
+	c := &Conn{srv: s, listener: l.name, bound: l, socket: nc, nc: nc, security: l.security.Load()}
 	c.address = addrOf(nc.RemoteAddr()).String()
-	if len(l.security.Mechanisms) > 0 {
+	if len(c.security.Mechanisms) > 0 {
 		c.session = &session{security: c.security}
 	}
-	if l.security.TLS != nil {
-		config := l.security.TLS()
+	if c.security.TLS != nil {
+		config := c.security.TLS()
 		if config == nil {
 			return nil, errors.New("the listener has no TLS configuration")
 		}

@@ -13,24 +13,27 @@ import (
 // ownDeletionGrace lets a user who deletes itself receive the response.
 const ownDeletionGrace = time.Second
 
-var errRevoked = errors.New("its user was deleted, or its delegation token has ended")
+var errRevoked = errors.New("its user, password, mechanism or delegation token is no longer valid")
 
-// watchGrant makes the connection close when the credential of its latest login is revoked.
+// watchGrant makes the connection close when the credential or the mechanism of its latest login is revoked.
 func (c *Conn) watchGrant() {
 	c.unwatchGrant()
-	if grant := c.session.grant; grant != nil {
-		c.stopWatch = context.AfterFunc(grant, c.closeRevoked)
+	for _, grant := range []context.Context{c.session.grant, c.security.MechanismGrants[c.session.mechanism]} {
+		if grant != nil {
+			c.stopWatches = append(c.stopWatches, context.AfterFunc(grant, c.closeRevoked))
+		}
 	}
 }
 
 func (c *Conn) unwatchGrant() {
-	if c.stopWatch != nil {
-		c.stopWatch()
-		c.stopWatch = nil
+	for _, stop := range c.stopWatches {
+		stop()
 	}
+	c.stopWatches = nil
 }
 
-// closeRevoked cuts a connection that is idle, waits or sends. The session itself refuses every further request.
+// closeRevoked cuts a connection that is idle, waits or sends. The session itself refuses every further request
+// of a revoked credential.
 func (c *Conn) closeRevoked() {
 	if c.altersUsers.Load() {
 		clock.Sleep(c.life, c.srv.o.Clock, ownDeletionGrace)

@@ -2,6 +2,7 @@ package network
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -21,6 +22,8 @@ type Security struct {
 	CertificatePrincipal func(*x509.Certificate) (principal.Principal, error)
 	// Mechanisms are the enabled SASL mechanisms. With at least one, every client must log in.
 	Mechanisms []sasl.Mechanism
+	// MechanismGrants has a context for each mechanism's name, which ends the connections that have logged in with it.
+	MechanismGrants map[string]context.Context
 	// MaxSession is connections.max.reauth.ms; 0 means that only the credential limits a session.
 	MaxSession time.Duration
 	// MechanismSessions replaces MaxSession for the named mechanisms: listener.name.NAME.MECHANISM.connections.max.reauth.ms.

@@ -65,7 +65,7 @@ type boundListener struct {
 
 	released bool // the socket is closed until ReopenPorts
 
-	security   Security
+	security   atomic.Pointer[Security] // for new connections
 	handshakes *handshakeQueue
 	overflow   overflow
 	nextSearch atomic.Int64 // clock.Nanos before which makeRoom does not look for idle connections
@@ -142,7 +142,8 @@ func (s *Server) bind(l Listener) (*boundListener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listener %s: %w", l.Name, err)
 	}
-	b := &boundListener{name: l.Name, Listener: ln, security: l.Security}
+	b := &boundListener{name: l.Name, Listener: ln}
+	b.security.Store(&l.Security)
 	b.handshakes = newHandshakeQueue(max(runtime.GOMAXPROCS(0)/2, 1))
 	b.life, b.end = context.WithCancel(s.ctx)
 	return b, nil
@@ -170,18 +171,18 @@ func (s *Server) Listeners() []string {
 	return slices.Sorted(maps.Keys(s.mu.listeners))
 }
 
-// SetSecurity replaces the settings of a bound listener, which keeps its protocol. That is possible only before Start.
+// SetSecurity replaces the settings of a bound listener, which keeps its protocol. Open connections keep the old ones.
 func (s *Server) SetSecurity(name string, security Security) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := s.mu.listeners[name]
-	if b == nil || s.mu.accepts || b.security.Protocol() != security.Protocol() {
-		return fmt.Errorf("listener %s: it is not a %s listener that has yet to start", name, security.Protocol())
+	if b == nil || b.security.Load().Protocol() != security.Protocol() {
+		return fmt.Errorf("listener %s: it is not an open %s listener", name, security.Protocol())
 	}
 	if err := security.validate(); err != nil {
 		return fmt.Errorf("listener %s: %w", name, err)
 	}
-	b.security = security
+	b.security.Store(&security)
 	return nil
 }
 
@@ -273,7 +274,8 @@ func (s *Server) accept(l *boundListener) {
 // serve takes over an admitted connection.
 func (s *Server) serve(l *boundListener, nc net.Conn, admitted place) {
 	listener := l.name
-	halfOpen := admitted != inOverflow && l.security.Protocol() != Plaintext // the overflow has its own limit
+	// The overflow has its own limit.
+	halfOpen := admitted != inOverflow && l.security.Load().Protocol() != Plaintext
 	if halfOpen {
 		s.awaitLoginRoom(l, addrOf(nc.RemoteAddr()))
 	}

@@ -23,8 +23,9 @@ type credentials struct {
 
 	mu sync.Mutex
 	// applied is the image up to which grants are revoked. Logins must not use images, which get it a little later.
-	applied       *image.Image
-	users, tokens grants
+	applied *image.Image
+	users   grants[password]
+	tokens  grants[string]
 	// local replaces the image on a controller that is starting: controllers must log in to each other before any of them learns
 	// what is committed.
 	local *localCredentials
@@ -102,21 +103,26 @@ func (c *credentials) dropLocalIfPassed() {
 	c.revokeMissingUsers()
 }
 
-func (c *credentials) Credential(user string, mechanism int8) (found scram.Credential, ok bool) {
+func (c *credentials) Credential(user string, mechanism int8) (scram.Credential, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dropLocalIfPassed()
-	if c.local != nil {
-		found, ok = c.local.users[credentialKey{user, mechanism}]
-	} else {
-		var r image.ScramCredential
-		r, ok = c.image().ScramCredential(user, mechanism)
-		found = scram.Credential{Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations}
-	}
+	key := credentialKey{user, mechanism}
+	found, ok := c.find(key)
 	if ok {
-		found.Grant = c.users.open(user)
+		found.Grant = c.users.open(password{key, string(found.StoredKey)})
 	}
 	return found, ok
+}
+
+// find returns a credential without its grant. The caller holds mu.
+func (c *credentials) find(key credentialKey) (scram.Credential, bool) {
+	if c.local != nil {
+		found, ok := c.local.users[key]
+		return found, ok
+	}
+	r, ok := c.image().ScramCredential(key.user, key.mechanism)
+	return scram.Credential{Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations}, ok
 }
 
 func (c *credentials) Token(id string) (scram.Token, bool) {

@@ -2,37 +2,70 @@ package secure
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 )
 
-// grants holds a context for each user or token that somebody has tried to log in with. Connections wait on it, so a
-// revocation reaches them without a search, and a login that is under way cannot miss it.
-type grants map[string]grant
+// replacedGrace is how long connections outlast the replacement of their password or their mechanism's settings. It
+// lets applications get a new password before they must log in again.
+const replacedGrace = time.Hour
+
+// grants holds a context for each password, token or mechanism that somebody may have logged in with. Connections wait
+// on it, so a revocation reaches them without a search, and a login that is under way cannot miss it.
+type grants[K comparable] map[K]*grant
 
 type grant struct {
-	life context.Context
-	end  context.CancelFunc
+	life       context.Context
+	end        context.CancelFunc
+	replacedAt time.Time // zero while it is current
 }
 
-func (g *grants) open(name string) context.Context {
+// password identifies one password of a user. Each new one has another salt, and so another stored key.
+type password struct {
+	credentialKey
+	storedKey string
+}
+
+func (g *grants[K]) open(key K) context.Context {
 	if *g == nil {
-		*g = grants{}
+		*g = grants[K]{}
 	}
-	found, ok := (*g)[name]
-	if !ok {
+	found := (*g)[key]
+	if found == nil {
+		found = &grant{}
 		found.life, found.end = context.WithCancel(context.Background())
-		(*g)[name] = found
+		(*g)[key] = found
 	}
 	return found.life
 }
 
-func (g grants) revoke(name string) {
-	if found, ok := g[name]; ok {
-		found.end()
-		delete(g, name)
+func (g grants[K]) revoke(isRevoked func(K) bool) {
+	for key, found := range g {
+		if isRevoked(key) {
+			found.end()
+			delete(g, key)
+		}
+	}
+}
+
+// revokeReplaced revokes the grants that have not been current for the whole grace period.
+func (g grants[K]) revokeReplaced(now time.Time, isCurrent func(K) bool) {
+	for key, found := range g {
+		switch {
+		case isCurrent(key):
+			found.replacedAt = time.Time{}
+		case found.replacedAt.IsZero():
+			found.replacedAt = now
+		case now.Sub(found.replacedAt) >= replacedGrace:
+			found.end()
+			delete(g, key)
+		}
 	}
 }
 
@@ -49,8 +82,11 @@ func (c *credentials) apply(img *image.Image, d *image.Delta) {
 	if isPast {
 		return
 	}
-	for _, user := range d.DeletedUsers() {
-		c.users.revoke(user)
+	if deleted := slices.Sorted(slices.Values(d.DeletedUsers())); len(deleted) > 0 {
+		c.users.revoke(func(p password) bool {
+			_, isDeleted := slices.BinarySearch(deleted, p.user)
+			return isDeleted
+		})
 	}
 	if d.IsSnapshot() && c.local == nil {
 		c.revokeMissingUsers()
@@ -58,28 +94,61 @@ func (c *credentials) apply(img *image.Image, d *image.Delta) {
 }
 
 func (c *credentials) revokeMissingUsers() {
-	for user := range c.users {
-		if !c.image().HasScramUser(user) {
-			c.users.revoke(user)
-		}
-	}
+	c.users.revoke(func(p password) bool { return !c.image().HasScramUser(p.user) })
 }
 
-// WatchTokens ends the logins of ended tokens until ctx ends. It polls, because a token also ends without any record.
-func (sec *Security) WatchTokens(ctx context.Context) error {
+// WatchGrants ends the logins that are no longer valid, until ctx ends. It polls, because tokens and grace periods end
+// without any record.
+func (sec *Security) WatchGrants(ctx context.Context) error {
 	for ctx.Err() == nil {
 		clock.Sleep(ctx, sec.o.Clock, time.Second)
-		sec.logins.credentials.revokeEndedTokens(sec.o.Clock.Now())
+		now := sec.o.Clock.Now()
+		sec.logins.credentials.revokeEnded(now)
+		sec.open.revokeReplacedMechanisms(now)
 	}
 	return nil
 }
 
-func (c *credentials) revokeEndedTokens(now time.Time) {
+func (c *credentials) revokeEnded(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for id := range c.tokens {
-		if t, ok := c.image().DelegationToken(id); !ok || t.Expired(now.UnixMilli()) {
-			c.tokens.revoke(id)
-		}
+	c.tokens.revoke(func(id string) bool {
+		t, ok := c.image().DelegationToken(id)
+		return !ok || t.Expired(now.UnixMilli())
+	})
+	c.users.revokeReplaced(now, func(p password) bool {
+		stored, ok := c.find(p.credentialKey)
+		return ok && string(stored.StoredKey) == p.storedKey
+	})
+}
+
+// mechanismSettings identifies a mechanism of a listener, with the settings that decide whom it admits.
+type mechanismSettings struct{ listener, mechanism, settings string }
+
+func describeMechanism(listener, mechanism string, login map[string]string) mechanismSettings {
+	own := maps.Clone(login)
+	maps.DeleteFunc(own, func(key, _ string) bool {
+		isKerberos := mechanism == "GSSAPI" && strings.Contains(key, "kerberos")
+		return !isKerberos && !strings.Contains(key, strings.ToLower(mechanism))
+	})
+	return mechanismSettings{listener, mechanism, fmt.Sprintf("%q", own)}
+}
+
+// grantMechanisms returns the grants for a listener's mechanisms. One whose own settings are unchanged keeps its grant.
+func (o *openListeners) grantMechanisms(l openListener) map[string]context.Context {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	granted := map[string]context.Context{}
+	for _, m := range l.security.Mechanisms {
+		granted[m.Name()] = o.mechanisms.open(describeMechanism(l.Name, m.Name(), l.login))
 	}
+	return granted
+}
+
+func (o *openListeners) revokeReplacedMechanisms(now time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.mechanisms.revokeReplaced(now, func(m mechanismSettings) bool {
+		return o.byName[m.listener].security.MechanismGrants[m.mechanism] == o.mechanisms[m].life
+	})
 }

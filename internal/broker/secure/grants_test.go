@@ -3,9 +3,11 @@ package secure
 import (
 	"context"
 	"testing"
+	"time"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/security/sasl"
 	"weir/internal/security/sasl/scram"
 )
 
@@ -87,5 +89,61 @@ func TestStartingControllerIgnoresPastDeletions(t *testing.T) {
 	f.apply(image.NewDelta, remove("node"))
 	if node.Err() == nil {
 		t.Error("a new deletion was ignored")
+	}
+}
+
+func TestReplacedPasswordEndsAfterTheGracePeriod(t *testing.T) {
+	f, now := newFollower(t), time.Now()
+	set := func(user, key string) records.Metadata {
+		return &records.UserScramCredentialRecord{Name: user, Mechanism: image.ScramSHA256, StoredKey: []byte(key)}
+	}
+	f.apply(image.NewDelta, set("jo", "old"), set("kim", "old"))
+	old, kim := f.logIn("jo"), f.logIn("kim")
+	f.apply(image.NewDelta, set("jo", "new"))
+	renewed := f.logIn("jo")
+	f.store.revokeEnded(now)
+	f.store.revokeEnded(now.Add(replacedGrace - time.Second))
+	if old.Err() != nil {
+		t.Error("the old password got no grace")
+	}
+	f.store.revokeEnded(now.Add(replacedGrace))
+	if old.Err() == nil || renewed.Err() != nil || kim.Err() != nil {
+		t.Errorf("the old password: %v; the new one: %v; another user: %v", old.Err(), renewed.Err(), kim.Err())
+	}
+}
+
+type namedMechanism struct {
+	sasl.Mechanism
+	name string
+}
+
+func (m namedMechanism) Name() string { return m.name }
+
+func TestOnlyChangedMechanismsEnd(t *testing.T) {
+	var o openListeners
+	serve := func(login map[string]string, names ...string) map[string]context.Context {
+		l := openListener{login: login}
+		for _, name := range names {
+			l.security.Mechanisms = append(l.security.Mechanisms, namedMechanism{name: name})
+		}
+		l.security.MechanismGrants = o.grantMechanisms(l)
+		o.set(l)
+		return l.security.MechanismGrants
+	}
+	const users, rules = "plain.sasl.jaas.config", "sasl.kerberos.principal.to.local.rules"
+	before := serve(map[string]string{users: "jo kim", rules: "a"}, "PLAIN", "GSSAPI", "SCRAM-SHA-256", "SCRAM-SHA-512")
+	after := serve(map[string]string{users: "jo", rules: "b"}, "PLAIN", "GSSAPI", "SCRAM-SHA-512")
+	now := time.Now()
+	o.revokeReplacedMechanisms(now)
+	o.revokeReplacedMechanisms(now.Add(replacedGrace))
+	for name, grant := range before {
+		if hasEnded := grant.Err() != nil; hasEnded != (name != "SCRAM-SHA-512") {
+			t.Errorf("the earlier logins with %s have ended: %t", name, hasEnded)
+		}
+	}
+	for name, grant := range after {
+		if grant.Err() != nil {
+			t.Errorf("the later logins with %s have ended", name)
+		}
 	}
 }

@@ -22,8 +22,9 @@ type openListener struct {
 }
 
 type openListeners struct {
-	mu     sync.Mutex
-	byName map[string]openListener
+	mu         sync.Mutex
+	byName     map[string]openListener
+	mechanisms grants[mechanismSettings]
 }
 
 func (o *openListeners) get(name string) openListener {

@@ -52,7 +52,7 @@ func TestTokensAreRevokedWhileAReloadHangs(t *testing.T) {
 		store := &sec.logins.credentials
 		store.applied = image.New()
 		go sec.WatchFiles(t.Context())
-		go sec.WatchTokens(t.Context())
+		go sec.WatchGrants(t.Context())
 		for round := range 3 {
 			synctest.Wait()
 			store.mu.Lock()

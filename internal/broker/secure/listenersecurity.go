@@ -49,8 +49,10 @@ func (sec *Security) buildSecurity(c *config.Effective, l config.Listener, why p
 	if l.TLS() || l.SASL() {
 		s.FailureDelay = ms(int64(c.Int("connection.failed.authentication.delay.ms")))
 	}
-	sec.open.set(openListener{Listener: l, login: loginSettings(c, l), security: s})
-	return s, nil
+	open := openListener{Listener: l, login: loginSettings(c, l), security: s}
+	open.security.MechanismGrants = sec.open.grantMechanisms(open)
+	sec.open.set(open)
+	return open.security, nil
 }
 
 func (sec *Security) addTLS(s *network.Security, c *config.Effective, l config.Listener) error {

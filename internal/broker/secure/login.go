@@ -26,7 +26,7 @@ type logins struct {
 	saltErr error
 
 	mu    sync.Mutex // held while listeners change, once the node runs
-	final bool       // stored settings are no longer taken
+	final bool       // the node serves, so its listeners keep their addresses
 }
 
 // purpose says why a listener's login is built. Only a check fails while an identity provider is down.

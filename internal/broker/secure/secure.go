@@ -55,8 +55,8 @@ func (sec *Security) Reconfigure(c *config.Effective, clients network.Service, w
 	defer sec.logins.mu.Unlock()
 	sec.relisten(c, clients)
 	sec.warnOfListenerChanges(c, warn)
-	sec.warnOfLoginChanges(c, clients, warn)
 	sec.updateTLS(c)
+	sec.updateLogins(c, clients, warn)
 }
 
 func ms(n int64) time.Duration { return clock.Duration(n, time.Millisecond) }

@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,8 +13,8 @@ import (
 	"weir/internal/network"
 )
 
-// As in Kafka, a running listener keeps its login settings. Stored ones apply when it is added, and at the next start before
-// clients are accepted. Listeners between nodes use only the file, since a node logs in there before it has read the stored values.
+// Stored login settings apply to new connections at once, and at a start before clients are accepted. Listeners between
+// nodes use only the file, since a node logs in there before it has read the stored values.
 
 // loginSettings returns those of a listener's settings that decide who logs in, and for how long.
 func loginSettings(c *config.Effective, l config.Listener) map[string]string {
@@ -61,20 +62,31 @@ func (sec *Security) ApplyStored(clients network.Service) error {
 		open := sec.open.get(l.Name)
 		_, inFile := findListener(sec.o.Node.Listeners, l.Name)
 		// An added listener that could not be opened stays closed, as it does while the node runs.
-		if sec.betweenNodes(l.Name) || open.Name == "" && !inFile || open.Name != "" && maps.Equal(loginSettings(c, l), open.login) {
+		if sec.betweenNodes(l.Name) || open.Name == "" && !inFile {
 			continue
 		}
-		security, err := sec.buildSecurity(c, l, toServe)
-		if err == nil && open.Name == "" {
-			err = fmt.Errorf("listener %s cannot be opened; the log has the cause", l)
-		} else if err == nil {
-			err = clients.SetSecurity(l.Name, security)
-		}
-		if err != nil {
+		if err := sec.updateLogin(c, l, clients); err != nil {
 			return withRepairHint(fmt.Errorf("dynamic configuration of %w", err))
 		}
 	}
 	return nil
+}
+
+// updateLogin gives a listener for clients the login settings of a configuration, if it has others.
+func (sec *Security) updateLogin(c *config.Effective, l config.Listener, clients network.Service) error {
+	open := sec.open.get(l.Name)
+	if open.Name != "" && maps.Equal(loginSettings(c, l), open.login) {
+		return nil
+	}
+	bound := cmp.Or(open.Listener, l) // its address may be about to change
+	security, err := sec.buildSecurity(c, bound, toServe)
+	if err != nil {
+		return err
+	}
+	if open.Name == "" {
+		return fmt.Errorf("listener %s cannot be opened; the log has the cause", l)
+	}
+	return clients.SetSecurity(l.Name, security)
 }
 
 // takeStored checks the stored listeners, and loads their stored TLS settings.
@@ -111,26 +123,46 @@ func withRepairHint(err error) error {
 		"then remove the stored value with kafka-configs --alter --broker ID --delete-config KEY)", err, config.KeyDynamicSecurity)
 }
 
-// warnOfLoginChanges logs the login settings that differ from those in use. The caller holds logins.mu.
-func (sec *Security) warnOfLoginChanges(c *config.Effective, clients network.Service, warn func(key, value, why string)) {
-	open := slices.Clone(sec.o.Node.ControllerListeners)
-	if clients != nil {
-		open = append(open, clients.Listeners()...)
-	}
-	for _, name := range open {
-		why := "the listener keeps its login settings until the broker restarts"
-		if sec.betweenNodes(name) {
-			why = "a listener between nodes takes its login settings only from the configuration file"
-		} else if !sec.logins.final {
+const onlyFromFile = "a listener between nodes takes its login settings only from the configuration file"
+
+// updateLogins applies changed login settings, and warns of those that cannot apply. Validate has refused them, unless
+// they were sent to a controller. The caller holds logins.mu.
+func (sec *Security) updateLogins(c *config.Effective, clients network.Service, warn func(key, value, why string)) {
+	for _, l := range sec.servedListeners(c) {
+		open, why := sec.open.get(l.Name), onlyFromFile
+		if open.Name == "" || !sec.betweenNodes(l.Name) && (!sec.logins.final || clients == nil) {
 			continue
 		}
-		l, _ := findListener(sec.servedListeners(c), name)
+		if !sec.betweenNodes(l.Name) {
+			err := sec.updateLogin(c, l, clients)
+			if err == nil {
+				continue
+			}
+			why = err.Error()
+		}
 		settings := loginSettings(c, l)
-		for _, key := range changedKeys(settings, sec.open.get(name).login) {
-			full := "listener.name." + strings.ToLower(name) + "." + key
-			warn(full, settings[key], why)
+		for _, key := range changedKeys(settings, open.login) {
+			warn("listener.name."+strings.ToLower(l.Name)+"."+key, settings[key], why)
 		}
 	}
+}
+
+// refuseIgnoredLogins refuses a change to the login settings of a listener between nodes. The operator would believe
+// that a login is gone. A stored value that is ignored already can still be removed.
+func (sec *Security) refuseIgnoredLogins(next *config.Effective) error {
+	for _, open := range sec.open.all() {
+		if !sec.betweenNodes(open.Name) {
+			continue
+		}
+		stored, wanted := loginSettings(sec.o.Config(), open.Listener), loginSettings(next, open.Listener)
+		for _, key := range changedKeys(stored, wanted) {
+			if wanted[key] != open.login[key] {
+				const format = "%s would have no effect on listener %s, because %s"
+				return refuseReconfiguration(fmt.Sprintf(format, key, open.Name, onlyFromFile))
+			}
+		}
+	}
+	return nil
 }
 
 // Validate refuses dynamic values with which a secured listener of this broker would not work, now or after a restart.
@@ -149,6 +181,9 @@ func (sec *Security) Validate(values map[string]string, perBroker bool) error {
 	}
 	if err := next.CheckSecurityPlugins(); err != nil {
 		return refuseReconfiguration(err.Error())
+	}
+	if err := sec.refuseIgnoredLogins(next); err != nil {
+		return err
 	}
 	listening, err := sec.clientListeners(next)
 	if err != nil {

@@ -20,6 +20,8 @@ type Credentials struct {
 	Password   PasswordSource
 	Mechanism  string // "" for those that the user has, or DefaultMechanism
 	Iterations int    // 0 for those that the user has, or the minimum
+	// Revokes ends the user's open connections and delegation tokens at once.
+	Revokes bool
 }
 
 func readUsers(ctx context.Context, s *short.Session, names ...string) (map[string]admin.Passwords, error) {
@@ -111,7 +113,11 @@ func storePassword(ctx context.Context, s *short.Session, name string, c Credent
 	if err != nil {
 		return err
 	}
-	plan, err := admin.PlanPassword(ctx, s.Client, s.NewJudge(ctx), name, password, c.choose(old))
+	judge := s.NewJudge(ctx)
+	plan, err := admin.PlanPassword(ctx, s.Client, judge, name, password, c.choose(old))
+	if err == nil && c.Revokes {
+		err = plan.AddRevocation(judge)
+	}
 	if err != nil {
 		return explainRefusal(err, "DESCRIBE")
 	}
@@ -128,13 +134,20 @@ func storePassword(ctx context.Context, s *short.Session, name string, c Credent
 	if err := plan.Apply(ctx, s.Client); err != nil {
 		return explainRefusal(err, "ALTER")
 	}
-	awaitMechanisms(ctx, s, len(short.Unique(append(old.Mechanisms(), plan.New.Mechanisms()...))), name)
-	if old == nil {
+	mechanisms := plan.New.Mechanisms()
+	if !c.Revokes {
+		mechanisms = short.Unique(append(old.Mechanisms(), mechanisms...))
+	}
+	awaitMechanisms(ctx, s, len(mechanisms), name)
+	switch {
+	case old == nil:
 		s.Reportf("Created user %s.", name)
-	} else {
+	case c.Revokes:
+		s.Reportf("Set the password of %s. Weir's nodes close its connections, and end its delegation tokens.", name)
+	default:
 		s.Reportf("Set the password of %s.", name)
-		s.Errorf("Open connections and delegation tokens stay valid. To cut them off, run weir user delete, " +
-			"and then weir user create.")
+		s.Errorf("Weir's nodes close the connections with the old password in an hour, and delegation tokens stay " +
+			"valid. To end both now, repeat this with --revoke.")
 	}
 	return nil
 }

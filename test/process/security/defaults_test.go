@@ -22,7 +22,7 @@ func TestSecuredDefaults(t *testing.T) {
 	const mechanism = "SCRAM-SHA-512"
 	n := testnode.New(t, testnode.Options{
 		Security: &testnode.Security{
-			Mechanisms: []string{mechanism}, ControllerMechanism: mechanism, Users: []string{"alice"},
+			Mechanisms: []string{mechanism}, ControllerMechanism: mechanism, Users: []string{"alice", "bob"},
 		},
 		Props: map[string]string{"weir.registry.listener": fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t))},
 	})
@@ -49,7 +49,7 @@ func TestSecuredDefaults(t *testing.T) {
 		mustSucceed(t, err)
 		alice := newRegistryUser(t, n.Secured, "alice")
 		alice.want(t, n, "GET /subjects", "", "200")
-		weir(t, 0, "another-secret\n", "user set-password alice --password-file - --yes", "To cut them off")
+		weir(t, 0, "another-secret\n", "user set-password alice --password-file - --yes", "--revoke")
 		_, err = controller.Request(t.Context(), kmsg.NewPtrDescribeQuorumRequest())
 		mustSucceed(t, err)
 		alice.password = "another-secret"
@@ -60,6 +60,20 @@ func TestSecuredDefaults(t *testing.T) {
 		if _, err := controller.Request(t.Context(), kmsg.NewPtrDescribeQuorumRequest()); err == nil {
 			t.Error("the controller serves a deleted user")
 		}
+	})
+	t.Run("revoked password", func(t *testing.T) {
+		controller := connect(t, n.Controller, n.Secured.ControllerOptions("bob")).SeedBrokers()[0]
+		_, err := controller.Request(t.Context(), kmsg.NewPtrDescribeQuorumRequest())
+		mustSucceed(t, err)
+		const revoke = " --password-file - --revoke --yes"
+		weir(t, 0, "another-secret\n", "user set-password bob"+revoke, "close its connections")
+		if _, err := controller.Request(t.Context(), kmsg.NewPtrDescribeQuorumRequest()); err == nil {
+			t.Error("the controller serves a revoked password")
+		}
+		bob := newRegistryUser(t, n.Secured, "bob")
+		bob.password = "another-secret"
+		bob.want(t, n, "GET /subjects", "", "200")
+		weir(t, 2, "another-secret\n", "user set-password "+testnode.AdminUser+revoke, "your own login")
 	})
 	t.Run("the nodes' user", func(t *testing.T) {
 		deletion := []kadm.DeleteSCRAM{{User: testnode.NodeUser, Mechanism: kadm.ScramSha512}}

@@ -69,7 +69,7 @@ type Credential struct {
 	StoredKey  []byte
 	ServerKey  []byte
 	Iterations int32
-	// Grant ends when the user is deleted. A new password does not end it.
+	// Grant ends when the user is deleted, or some time after this password was replaced.
 	Grant context.Context
 }
 
