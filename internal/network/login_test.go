@@ -78,6 +78,22 @@ func TestSessionLifetime(t *testing.T) {
 	}
 }
 
+func TestConnectionEndsWithItsOwnMechanism(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		plain, endPlain := context.WithCancel(t.Context())
+		other, endOther := context.WithCancel(t.Context())
+		security := saslSecurity()
+		security.MechanismGrants = map[string]context.Context{"PLAIN": plain, "SCRAM-SHA-256": other}
+		nc := startPipeServer(t, securedOptions(t, security, new(logs))).connect()
+		logIn(t, nc)
+		endOther()
+		synctest.Wait()
+		expect(t, nc, "metadata 1", servedOK)
+		endPlain()
+		wantClosed(t, nc)
+	})
+}
+
 func TestFailedLoginIsDelayedAndHidesItsReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		security := saslSecurity()

@@ -125,7 +125,8 @@ func startPipeServer(t testing.TB, o Options) pipeServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stop(t, s) })
-	l := &boundListener{name: listenerName, life: s.ctx, security: o.Listeners[0].Security}
+	l := &boundListener{name: listenerName, life: s.ctx}
+	l.security.Store(&o.Listeners[0].Security)
 	l.handshakes = newHandshakeQueue(1)
 	return pipeServer{s, t, l}
 }

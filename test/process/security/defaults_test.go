@@ -73,7 +73,7 @@ func TestSecuredDefaults(t *testing.T) {
 		bob := newRegistryUser(t, n.Secured, "bob")
 		bob.password = "another-secret"
 		bob.want(t, n, "GET /subjects", "", "200")
-		weir(t, 2, "another-secret\n", "user set-password "+testnode.AdminUser+revoke, "your own login")
+		weir(t, 1, "another-secret\n", "user set-password "+testnode.AdminUser+revoke, "your own login")
 	})
 	t.Run("the nodes' user", func(t *testing.T) {
 		deletion := []kadm.DeleteSCRAM{{User: testnode.NodeUser, Mechanism: kadm.ScramSha512}}
