@@ -132,7 +132,7 @@ func (w Subscription) topics() ([]kgo.Opt, error) {
 	case w.Partitions != nil:
 		return []kgo.Opt{kgo.ConsumePartitions(w.Partitions)}, nil
 	case w.Include != "":
-		pattern := "^(?:" + w.Include + ")$"
+		pattern := "^(?:" + QuoteNames(w.Include) + ")$"
 		if _, err := regexp.Compile(pattern); err != nil {
 			return nil, fmt.Errorf("--include %s: %w", w.Include, err)
 		}

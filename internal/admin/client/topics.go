@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/cli"
+	"weir/internal/config"
 )
 
 // Metadata describes the named topics, or all for none, and creates none.
@@ -38,12 +39,25 @@ func (c *Client) AllTopics(ctx context.Context, internal bool) ([]kmsg.MetadataR
 	return topics, nil
 }
 
-// Pattern understands which names are meant: regular expressions, which have to match a whole name, separated by commas.
+// QuoteNames returns a regular expression in which each alternative that is a valid name of a topic matches only that
+// name. Otherwise shop.eu would also mean shop-eu. Whether the topic exists plays no part, so that a repeated deletion
+// does not reach further than the first.
+func QuoteNames(expression string) string {
+	alternatives := strings.Split(expression, "|")
+	for i, text := range alternatives {
+		if config.InvalidTopicName(text) == "" {
+			alternatives[i] = regexp.QuoteMeta(text)
+		}
+	}
+	return strings.Join(alternatives, "|")
+}
+
+// Pattern understands which names are meant: names, or regular expressions for whole names, separated by commas.
 // Quotation marks around it are ignored.
 func Pattern(text string) (func(name string) bool, error) {
 	text = strings.ReplaceAll(strings.ReplaceAll(text, ",", "|"), " ", "")
 	text = strings.TrimRight(strings.TrimLeft(text, `"'`), `"'`)
-	re, err := regexp.Compile(`\A(?:` + text + `)\z`)
+	re, err := regexp.Compile(`\A(?:` + QuoteNames(text) + `)\z`)
 	if err != nil {
 		return nil, &cli.Failure{Text: text + " is an invalid regex.", Hint: err.Error(), Code: 1}
 	}

@@ -20,6 +20,23 @@ func IsInternalTopic(id, topic string) bool {
 	return strings.HasPrefix(topic, id+"-") && internalEnding().MatchString(topic)
 }
 
+var generatedName = lazy.Regexp(`^(COGROUP)?K(STREAM|TABLE)-`)
+
+// ParseInternalTopic returns the name of the store or operator in a topic that IsInternalTopic accepts. It reports
+// whether no application with a longer id can have made the topic: a hyphen in a chosen name may be part of such an id.
+func ParseInternalTopic(id, topic string) (name string, isUnambiguous bool) {
+	name = strings.TrimPrefix(topic, id+"-")
+	if generatedName().MatchString(name) {
+		return name, true
+	}
+	ending := internalEnding().FindString(name)
+	if ending == "" { // it has no name of its own, as billing-changelog
+		return "", false
+	}
+	name = strings.TrimSuffix(name, ending)
+	return name, !strings.Contains(name, "-") && !generatedName().MatchString(ending[1:])
+}
+
 // DescribeStreams describes a streams group, with its processors if wanted and the broker stores them. Its Topology is never nil.
 func DescribeStreams(ctx context.Context, c *client.Client, id string, processors bool) (*kmsg.StreamsGroupDescribeResponseGroup, error) {
 	req := &kmsg.StreamsGroupDescribeRequest{Groups: []string{id}, IncludeTopologyDescription: processors}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin/client"
 	"weir/internal/backup"
 	"weir/internal/base/pattern"
 )
@@ -17,20 +18,22 @@ type Patterns struct {
 	union *regexp.Regexp
 }
 
-// CompilePatterns takes regular expressions for whole names.
+// CompilePatterns takes names, and regular expressions for whole names.
 func CompilePatterns(texts []string) (p Patterns, err error) {
 	if len(texts) == 0 {
 		return p, nil
 	}
 	p.texts = texts
-	for _, text := range texts {
-		re, err := pattern.Compile(text)
+	quoted := make([]string, len(texts))
+	for i, text := range texts {
+		quoted[i] = client.QuoteNames(text)
+		re, err := pattern.Compile(quoted[i])
 		if err != nil {
 			return p, err
 		}
 		p.each = append(p.each, re)
 	}
-	p.union, err = pattern.Compile("(?:" + strings.Join(texts, ")|(?:") + ")")
+	p.union, err = pattern.Compile("(?:" + strings.Join(quoted, ")|(?:") + ")")
 	return p, err
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/admin/client"
 	"weir/internal/admin/family"
 	"weir/internal/admin/group"
 	"weir/internal/base/meaning"
@@ -91,7 +92,7 @@ func reportNone(s *short.Session) error {
 // selectEmpty returns the matching groups without members. Brokers before 2.6 list no states, but they too refuse to
 // delete a group with members.
 func (a Abandoned) selectEmpty(s *short.Session, all []group.Listed) []group.Listed {
-	pattern := regexp.MustCompile(a.Match)
+	pattern := regexp.MustCompile(client.QuoteNames(a.Match))
 	pattern.Longest()
 	running := 0
 	chosen := slices.DeleteFunc(all, func(l group.Listed) bool {

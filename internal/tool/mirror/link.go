@@ -99,7 +99,7 @@ func (s *session) applyFlags(link *mirror.Link) error {
 		&link.Groups: s.o.Groups, &link.ExcludeGroups: s.o.ExcludeGroups, &link.ACLs: s.o.ACLs,
 	} {
 		if flag != nil {
-			*field = Alternatives(*flag)
+			*field = client.QuoteNames(Alternatives(*flag))
 		}
 	}
 	if s.o.Throttle != nil {

@@ -180,7 +180,7 @@ func (s *session) selectTopics() (*mirror.Link, []survey.Topic, func(string) boo
 	if s.o.Topics == nil {
 		return link, topics, nil, nil
 	}
-	selection := mirror.Link{Name: s.o.Name, Counter: 1, Topics: Alternatives(*s.o.Topics)}
+	selection := mirror.Link{Name: s.o.Name, Counter: 1, Topics: client.QuoteNames(Alternatives(*s.o.Topics))}
 	if err := compile(&selection); err != nil {
 		return nil, nil, nil, err
 	}

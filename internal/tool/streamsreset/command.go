@@ -4,6 +4,7 @@
 //	command.go   flags, and the order of the work
 //	offsets.go   where the input is read from
 //	topics.go    the application's internal topics
+//	owners.go    which of them may be another application's
 //	members.go   instances that are still there
 package streamsreset
 
@@ -21,6 +22,7 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/groupcli"
+	"weir/internal/tool/internal/short"
 )
 
 // targets are the ways to say from where input is read.
@@ -88,6 +90,12 @@ func work(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	internal, err := internalTopics(g, id, topics)
 	if err != nil {
 		return err
+	}
+	if !g.Has("internal-topics") {
+		internal, err = keepOwn(ctx, &short.Session{Env: e, Client: c, DryRun: g.Has("dry-run")}, id, internal)
+		if err != nil {
+			return err
+		}
 	}
 	if err := admin.CheckDeletion(ctx, c, internal...); err != nil {
 		return fmt.Errorf("nothing was reset: %w", err)

@@ -26,7 +26,7 @@ func existing(ctx context.Context, c *client.Client) (map[string]int32, error) {
 	return out, nil
 }
 
-// internalTopics are the internal topics to delete: those given, or all.
+// internalTopics returns the topics that --internal-topics names, or without it all that may be the application's.
 func internalTopics(g *cli.Given, id string, topics map[string]int32) ([]string, error) {
 	// What the user calls input is never the application's own, whatever its name looks like.
 	named := slices.Concat(cli.Items(g.Value("input-topics")), cli.Items(g.Value("intermediate-topics")))

@@ -27,7 +27,8 @@ func syntax() *cli.Jopt {
 			{Name: "create", Help: "create a topic"},
 			{Name: "alter", Help: "give topics more partitions; kafka-configs changes their settings"},
 			{Name: "delete", Help: "delete topics with all their records"},
-			{Name: "topic", Arg: "name", Help: "the topic. Except with --create, it can be a regular expression that matches whole names, or several with commas"},
+			{Name: "topic", Arg: "name", Help: "the topic. Except with --create, it can be a regular expression " +
+				"that matches whole names, or several with commas. A valid name means only that topic"},
 			{Name: "topic-id", Arg: "id", Help: "describe the topic with this id"},
 			{Name: "partitions", Arg: "number", Help: "number of partitions (default: the broker's num.partitions); adding partitions changes which partition a key maps to"},
 			{Name: "replication-factor", Arg: "number",
