@@ -47,7 +47,8 @@ func balancingCommand(cmd *cobra.Command) *cobra.Command {
 
 Shows the plan; --execute runs it. A plan with warnings needs a yes or --yes, and so
 does a later plan with new ones. Ctrl-C reverts the moves in progress and removes
-the throttles. After an interruption or a kill, the same command continues the work.`
+the throttles. After an interruption or a kill, the same command continues the work.
+A killed run keeps its throttle, unless --throttle gives another.`
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if err := checkPlanFlags(cmd, "cancel"); err != nil {
 			return err
@@ -69,7 +70,10 @@ the throttles. After an interruption or a kill, the same command continues the w
 		}
 		o.Yes = isOn(cmd, yesFlag)
 		o.IgnoreTraffic = o.SampleTime == 0
-		o.Rate, o.Tolerance = int64(rate), float64(tolerance)
+		o.Tolerance = float64(tolerance)
+		if cmd.Flags().Changed("throttle") {
+			o.Rate = int64(rate)
+		}
 		o.Leaving = slices.Compact(slices.Sorted(slices.Values(o.Leaving)))
 		runOnCluster(cmd, func(ctx context.Context, e *cli.Env, cluster client.Options) error {
 			e.AnnounceCluster() // also for a plan, which the user reviews before --execute

@@ -14,16 +14,18 @@ import (
 
 // startBatch returns the moves that it has started.
 func (r *runner) startBatch(ctx context.Context, planned []balance.Move) (batch Plan, _ error) {
+	var skipped []balance.ID
 	err := r.whileOwner(ctx, func(state) (err error) {
-		batch, err = r.admit(ctx, planned)
+		batch, skipped, err = r.admit(ctx, planned)
 		return err
 	})
 	if err != nil {
 		return batch, err
 	}
-	if skipped := balance.Without(Plan{Moves: planned}.partitions(), batch.partitions()...); len(skipped) > 0 {
+	if len(skipped) > 0 {
+		r.skipped = append(r.skipped, skipped...)
 		r.remarkf("skipping %s, because the replicas have changed since the plan was made, "+
-			"or a target is drained or lacks space now", cli.Some(skipped))
+			"or a target is drained, is cordoned or lacks space now", cli.Some(skipped))
 	}
 	if err := retry(ctx, func() error { return r.requestDirs(ctx, batch.selectDirs(batch.Moves)) }); err != nil {
 		if ctx.Err() != nil || isFinal(err) {
@@ -47,14 +49,19 @@ func (r *runner) startBatch(ctx context.Context, planned []balance.Move) (batch 
 	return batch, r.whileOwner(ctx, func(state) error { return r.reassign(ctx, batch.Moves) })
 }
 
-// admit returns those of the moves that still make sense, because the plan may be hours old.
-func (r *runner) admit(ctx context.Context, planned []balance.Move) (Plan, error) {
+// admit returns those of the moves that still make sense, because the plan may be hours old. The others are skipped,
+// unless their partitions have arrived or are gone.
+func (r *runner) admit(ctx context.Context, planned []balance.Move) (_ Plan, skipped []balance.ID, _ error) {
 	if err := r.readDrains(ctx); err != nil {
-		return Plan{}, err
+		return Plan{}, nil, err
 	}
 	model, err := r.readModelOf(ctx, planned)
 	if err != nil {
-		return Plan{}, err
+		return Plan{}, nil, err
+	}
+	closed, err := r.findClosed(ctx, planned)
+	if err != nil {
+		return Plan{}, nil, err
 	}
 	now := map[balance.ID]balance.Partition{}
 	for _, p := range model.Partitions {
@@ -62,7 +69,8 @@ func (r *runner) admit(ctx context.Context, planned []balance.Move) (Plan, error
 	}
 	batch := Plan{Rate: r.Plan.Rate}
 	batch.Moves = slices.DeleteFunc(slices.Clone(planned), func(m balance.Move) bool {
-		return !m.CanStart(now[m.ID]) || m.Favours(r.drained...)
+		fillsClosed := len(balance.Without(m.Adding(), closed...)) < len(m.Adding())
+		return !m.CanStart(now[m.ID]) || m.Favours(r.drained...) || fillsClosed
 	})
 	batch.dirs = r.Plan.selectDirs(batch.Moves)
 	maps.DeleteFunc(batch.dirs, func(replica balance.Replica, dir string) bool {
@@ -74,7 +82,11 @@ func (r *runner) admit(ctx context.Context, planned []balance.Move) (Plan, error
 	maps.Copy(batch.dirs, review.Dirs)
 	unfit := review.FindUnfit()
 	batch.Moves = slices.DeleteFunc(batch.Moves, func(m balance.Move) bool { return unfit[m.ID] })
-	return batch, nil
+	due := slices.DeleteFunc(slices.Clone(planned), func(m balance.Move) bool {
+		p, exists := now[m.ID]
+		return !exists || hasArrived(m, p)
+	})
+	return batch, balance.Without(Plan{Moves: due}.partitions(), batch.partitions()...), nil
 }
 
 // finishBatch waits for moves, and removes their throttles. It returns a blockedError if it has given some of them up.

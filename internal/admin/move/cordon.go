@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
@@ -21,6 +22,59 @@ var errDown = finalError{errors.New("it is down")}
 // CanCordonDown reports whether a broker that is down can be cordoned. Weir's brokers do that for each other, and
 // Apache Kafka's do not.
 func (e *Engine) CanCordonDown() bool { return !e.hasNoDrains }
+
+// findClosed returns the brokers that moves would give a replica, although they take none now: they are cordoned, have
+// no working disk, or are no longer registered.
+func (e *Engine) findClosed(ctx context.Context, moves []balance.Move) (closed []int32, _ error) {
+	var targets []int32
+	for _, m := range moves {
+		targets = append(targets, balance.Without(m.Adding(), targets...)...)
+	}
+	if len(targets) == 0 {
+		return nil, nil
+	}
+	all, live, err := e.readBrokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	model := balance.Cluster{Brokers: all}
+	model.SetDisks(e.readDisks(ctx, targets, []balance.ID{}))
+	for _, id := range slices.Sorted(slices.Values(targets)) {
+		_, responds := model.Disks[id]
+		b := model.Broker(id)
+		if b == nil || b.Role != balance.Open || !responds && e.isCordonedSilently(ctx, id, live) {
+			closed = append(closed, id)
+		}
+	}
+	return closed, nil
+}
+
+// isCordonedSilently asks another broker about one that does not respond. If none can tell, the move is tried, since
+// the broker may only be restarting.
+func (e *Engine) isCordonedSilently(ctx context.Context, id int32, live []int32) bool {
+	agents := balance.Without(live, id)
+	if !e.CanCordonDown() || len(agents) == 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.brokerTimeout)
+	defer cancel()
+	req := client.ConfigsRequest([]string{cordonKey}, client.BrokerResource(id))
+	res, err := sendCordon[*kmsg.DescribeConfigsResponse](ctx, e, id, agents[0], req)
+	isCordon := func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+		return c.Name == cordonKey && c.Value != nil && *c.Value == "*"
+	}
+	return err == nil && slices.ContainsFunc(res.Resources[0].Configs, isCordon)
+}
+
+// checkTargets refuses a plan that gives a replica to a broker that has been closed since it was made.
+func (e *Engine) checkTargets(ctx context.Context, moves []balance.Move) error {
+	closed, err := e.findClosed(ctx, moves)
+	if err != nil || len(closed) == 0 {
+		return err
+	}
+	return admin.Refusef("since the plan was made, broker %d has been cordoned or removed, or has lost its disks, "+
+		"so it takes no replicas; plan again", closed[0])
+}
 
 // cordonLeaving keeps new partitions off the leaving brokers that are registered. The run goes on without a cordon
 // that is refused, because it empties the broker all the same.

@@ -6,7 +6,7 @@
 //	review.go    what any plan will do, in words
 //	run.go       starts moves, and follows them to their end
 //	journal.go   runs the plan of a rebalance or a decommission in batches; batch.go runs one of those
-//	events.go    what a run tells and asks its user; cordon.go keeps new partitions off the brokers that it empties
+//	events.go    what a run tells and asks its user; cordon.go keeps new replicas off the brokers that leave
 //	cancel.go    takes back moves; cancelrun.go takes back a whole run
 //	list.go      the running moves, and what holds them up; progress.go watches them over time
 //	throttle.go  sets, changes and removes throttles

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/moving"
 )
@@ -19,6 +20,9 @@ const maxRounds = 5
 
 // ErrNewWarnings ends a run whose user has not accepted its new plan.
 var ErrNewWarnings = errors.New("the rest of the run was planned again, and the new warnings are not accepted")
+
+// ErrSkipped ends a rebalance that has run to its end, but has left out some of its moves.
+var ErrSkipped = errors.New("the plan was not carried out in full")
 
 var (
 	errTakenOver     = finalError{errors.New("another process has cancelled or taken over this run")}
@@ -43,6 +47,7 @@ type runner struct {
 	meter    Meter
 	accepted map[harm]bool
 	cordons  map[int32]error // the result of the last attempt, for each leaving broker
+	skipped  []balance.ID    // the moves that could not start when their turn came
 }
 
 func newRunner(e *Engine, run Run) *runner {
@@ -106,9 +111,12 @@ func (run Run) Execute(ctx context.Context, c *client.Client) error {
 	if !slices.Equal(s.Owners, run.Owners) {
 		return errors.New("another run has begun or ended since this plan was made, so nothing was changed")
 	}
+	if err := e.checkTargets(ctx, run.Plan.Moves); err != nil {
+		return err
+	}
 	r := newRunner(e, run)
 	err = r.execute(ctx, s)
-	if err == nil || errors.Is(err, errTakenOver) {
+	if err == nil || errors.Is(err, errTakenOver) || errors.Is(err, ErrSkipped) {
 		return err
 	}
 	cleanup, stop := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
@@ -138,6 +146,12 @@ func (r *runner) execute(ctx context.Context, s state) error {
 	cordons, err := r.closeJournal(ctx)
 	if err != nil {
 		return err
+	}
+	// A decommission has planned again until its brokers were empty.
+	if len(r.skipped) > 0 && len(r.Leaving) == 0 {
+		return fmt.Errorf("%w: %d of %s could not start (%s). The throttles of this run are removed; "+
+			"rebalance again for a current plan",
+			ErrSkipped, len(r.skipped), cli.Count(len(r.Plan.Moves), "move"), cli.Some(r.skipped))
 	}
 	r.remarkf("done; the throttles of this run are removed")
 	for _, id := range r.Leaving {

@@ -65,11 +65,24 @@ func TestBatchSkipsWhatNoLongerMakesSense(t *testing.T) {
 	} {
 		runAfter(t, name, meanwhile, func(c *fake.Cluster) {
 			x := testRun{moves: newMoves(ids{1, 2}, ids{1, 3})}
-			c.Expect(x.execute(c.Ctx, c), "")
+			c.Expect(x.execute(c.Ctx, c), "not carried out in full: 1 of 1 move could not start (t-0)")
 			x.expectPrinted(c, "skipping t-0")
 			expectNoThrottles(c)
 		})
 	}
+	arrive := func(s *fake.State) {
+		fake.Reassign(&s.T, 1, 3)
+		finish(s)
+	}
+	runAfter(t, "it has arrived", arrive, func(c *fake.Cluster) {
+		x := testRun{moves: newMoves(ids{1, 2}, ids{1, 3})}
+		c.Expect(x.execute(c.Ctx, c), "")
+	})
+	runAfter(t, "a decommission plans again", reassign(2, 1), func(c *fake.Cluster) {
+		x := testRun{moves: newMoves(ids{1, 2}, ids{1, 4}), leaving: ids{2}, polled: finish}
+		c.Expect(x.execute(c.Ctx, c), "")
+		c.ExpectReplicas(3, 1)
+	})
 }
 
 func TestBatchChoosesTheDiskThatHasSpaceNow(t *testing.T) {

@@ -129,6 +129,9 @@ func (e *Engine) start(ctx context.Context, p Plan) error {
 			reordered = append(reordered, m)
 		}
 	}
+	if err := e.checkTargets(ctx, p.Moves); err != nil {
+		return err
+	}
 	if err := e.begin(ctx, p); err != nil {
 		return e.undo(ctx, p, err)
 	}

@@ -105,3 +105,26 @@ func TestNewFactorWarnsOnlyOfALargeCopyAtFullSpeed(t *testing.T) {
 		})
 	}
 }
+
+func TestResumedRunKeepsItsThrottle(t *testing.T) {
+	const slow = 3_000_000
+	for _, x := range []struct {
+		earlier, asked, want int64
+		isNoted              bool
+	}{{slow, 0, slow, false}, {slow, slow, slow, false}, {slow, 9000, 9000, true}, {0, 0, balance.DefaultRate, false}} {
+		fake.Run(t, func(c *fake.Cluster) {
+			c.Do(func(s *fake.State) {
+				if x.earlier > 0 {
+					s.Edit(balance.Journal{}.Claim("killed", nil)...)
+					s.Edit(balance.Journal{}.Throttle(nil, x.earlier)...)
+				}
+			})
+			p, err := Propose(c.Ctx, c.Client, Options{Rate: x.asked, IgnoreTraffic: true})
+			c.Expect(err, "")
+			isNoted := strings.Contains(strings.Join(p.Review.Notes, " "), "replaces the unfinished run's 3 MB/s")
+			if got := p.toMoves().Rate; got != x.want || isNoted != x.isNoted {
+				t.Errorf("%+v: the rate is %d, with the notes %q", x, got, p.Review.Notes)
+			}
+		})
+	}
+}

@@ -3,9 +3,11 @@
 package rebalance
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"weir/internal/admin"
@@ -20,7 +22,7 @@ import (
 type Options struct {
 	client.Options
 	Leaving   []int32 // brokers to decommission
-	Rate      int64   // bytes per second
+	Rate      int64   // bytes per second; 0: that of the unfinished run, or balance.DefaultRate
 	Tolerance float64
 
 	SampleTime    time.Duration // for which traffic is watched; 0: DefaultSampleTime
@@ -33,6 +35,7 @@ type Proposal struct {
 	Plan       balance.Plan
 	Review     move.Review
 	Unfinished balance.Journal // the run that executing would resume
+	Rate       int64           // the throttle that the run asks for
 	NoSample   error           // why traffic could not be measured
 	NoCordon   []int32         // the leaving brokers that cannot be cordoned
 
@@ -53,6 +56,8 @@ func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error)
 		return Proposal{}, err
 	}
 	p := Proposal{Unfinished: l.Journal, leaves: len(o.Leaving) > 0}
+	earlierRate := findRate(l.Journal, defaults)
+	p.Rate = cmp.Or(o.Rate, earlierRate, balance.DefaultRate)
 	if len(balance.Without(l.Journal.Leaving, o.Leaving...)) > 0 {
 		return p, admin.Refusef("a decommission is unfinished: run weir decommission %s with --execute or --cancel",
 			cli.Join(l.Journal.Leaving, " "))
@@ -87,12 +92,27 @@ func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error)
 	if err := p.checkStuck(o.Leaving); err != nil {
 		return p, err
 	}
-	p.Review = e.ReviewRun(ctx, p.Cluster, p.toMoves(o))
+	p.Review = e.ReviewRun(ctx, p.Cluster, p.toMoves())
+	if earlierRate > 0 && earlierRate != p.Rate {
+		p.Review.Notes = append(p.Review.Notes, fmt.Sprintf("The throttle of %s/s replaces the unfinished run's %s/s.",
+			cli.Size(p.Rate), cli.Size(earlierRate)))
+	}
 	for _, id := range p.NoCordon {
 		p.Review.Notes = append(p.Review.Notes, fmt.Sprintf("Apache Kafka cannot cordon broker %d while it is down. "+
 			"If it returns after the run, it gets new partitions.", id))
 	}
 	return p, nil
+}
+
+// findRate returns the throttle that an unfinished run has set, or 0. Anyone else's stays in force in any case.
+func findRate(j balance.Journal, defaults map[string]string) int64 {
+	for _, side := range []balance.Side{balance.LeaderSide, balance.FollowerSide} {
+		rate, err := strconv.ParseInt(defaults[side.RateKey()], 10, 64)
+		if err == nil && !j.ForeignRate(defaults, side) {
+			return rate
+		}
+	}
+	return 0
 }
 
 // readCluster returns the model of the whole cluster, in which drained brokers are closed, and the live brokers.
@@ -157,18 +177,18 @@ func (p Proposal) checkStuck(leaving []int32) error {
 	return admin.Refusef("%s", text)
 }
 
-func (p Proposal) toMoves(o Options) move.Plan {
-	return move.Plan{Moves: p.Plan.Moves, Rate: o.Rate, Review: p.Review}
+func (p Proposal) toMoves() move.Plan {
+	return move.Plan{Moves: p.Plan.Moves, Rate: p.Rate, Review: p.Review}
 }
 
 // Execute runs the plan. When it fails or ctx ends, it reverts the moves in progress and removes its throttles.
 func (p Proposal) Execute(ctx context.Context, c *client.Client, o Options, observer move.Observer) error {
 	replan := func(ctx context.Context) (move.Plan, error) {
 		next, err := Propose(ctx, c, o)
-		return next.toMoves(o), err
+		return next.toMoves(), err
 	}
 	run := move.Run{
-		Plan: p.toMoves(o), Leaving: o.Leaving, Owners: p.Unfinished.Owners, Replan: replan,
+		Plan: p.toMoves(), Leaving: o.Leaving, Owners: p.Unfinished.Owners, Replan: replan,
 		ConnectFlags: o.Flags(), Observer: observer,
 	}
 	return run.Execute(ctx, c)

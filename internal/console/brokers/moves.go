@@ -82,6 +82,8 @@ func outcome(j *job, clean bool) g.Node {
 	switch {
 	case j.err == nil:
 		return ui.Notice(ui.Good, run+" has finished", details)
+	case errors.Is(j.err, move.ErrSkipped):
+		return ui.Notice(ui.Warn, run+" has skipped moves", h.P(ui.Text(j.err.Error())), renderEnd(j.ended))
 	case j.cancelled:
 		return ui.Notice(ui.Info, run+" was cancelled", details)
 	}

@@ -33,7 +33,7 @@ func movesForm(r *web.Request, title, about, action string, field g.Node) web.Pa
 	return web.Page{Title: title, Body: g.Group{
 		ui.PageHeader(ui.Header{Crumbs: crumbs(), Title: title, Subtitle: g.Text(about)}),
 		ui.Card("", ui.Form("post", action, field,
-			renderThrottleField(throttleText(r)),
+			renderRunThrottle(r),
 			ui.Input(ui.Field{
 				Label: "Sample", Name: "sample", Type: "number",
 				Value: cmp.Or(r.Value("sample"), ui.ID(defaultSampleSeconds)),
@@ -43,6 +43,20 @@ func movesForm(r *web.Request, title, about, action string, field g.Node) web.Pa
 		)),
 	}}
 }
+
+// renderRunThrottle leaves the field empty beside an unfinished run, so that resuming keeps that run's throttle.
+func renderRunThrottle(r *web.Request) g.Node {
+	journal, err := readJournal(r, 0)
+	if err == nil && journal.Empty() {
+		return renderThrottleField(throttleText(r))
+	}
+	return ui.Input(ui.Field{
+		Label: "Throttle", Name: "throttle", Value: r.Value("throttle"),
+		Hint: "What each broker may send, and receive. Leave it empty to keep the throttle of the unfinished run.",
+	})
+}
+
+func hasThrottle(r *web.Request) bool { return strings.TrimSpace(r.Value("throttle")) != "" }
 
 func rebalanceForm(r *web.Request) (web.Page, error) {
 	about := "Evens out traffic, bytes and leaders across brokers and racks."
@@ -91,6 +105,9 @@ func parseOptions(r *web.Request, leaving []int32) (rebalance.Options, error) {
 	if err != nil {
 		return rebalance.Options{}, err
 	}
+	if !hasThrottle(r) {
+		rate = 0
+	}
 	seconds, err := r.Int("sample", defaultSampleSeconds, 1, maxSampleSeconds)
 	if err != nil {
 		return rebalance.Options{}, err
@@ -125,7 +142,9 @@ func planMoves(r *web.Request, leaving []int32, tool string, args ...string) (*w
 	if o.SampleTime != rebalance.DefaultSampleTime {
 		args = append(args, "--sample", o.SampleTime.String())
 	}
-	args = append(args, "--throttle", throttleText(r))
+	if hasThrottle(r) {
+		args = append(args, "--throttle", throttleText(r))
+	}
 	if p.Empty() {
 		reasons := append([]string{"There is nothing to move at a tolerance of " + toleranceText(r) + "."},
 			listTrafficNotes(p)...)
@@ -173,7 +192,9 @@ func preview(p rebalance.Proposal, o rebalance.Options) g.Node {
 		g.If(len(p.Plan.Moves) > 0, ui.Details(g.Text("Moves"), movesTable(p.Plan.Moves))),
 		ui.Notice(ui.Info, "The console drives this run, and removes the throttles at its end",
 			g.Text("You can close the page. Stopping the console cancels the run, and so does the end of your session if you have signed in; "+
-				"a session ends when no page has been open for a while. For a long run, use the command.")),
+				"a session ends when no page has been open for a while. If your login stops working, the run stays "+
+				"unfinished, with its throttles, until somebody resumes or cancels it. "+
+				"For a long run, use the command.")),
 	}
 }
 

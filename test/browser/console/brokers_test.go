@@ -108,6 +108,39 @@ func TestBrokersRebalanceAndDecommission(t *testing.T) {
 	f.waitReplicas(1, 6)
 }
 
+func TestOldPreviewsDoNotRefillADecommissionedBroker(t *testing.T) {
+	f := startUneven(t)
+	var previews []string
+	keepPreview := func() {
+		f.waitFor("form.confirm")
+		previews = append(previews, f.location())
+	}
+	f.previewMoves("/brokers/rebalance", "100MB/s")
+	f.waitRow("Broker 3", "0 → 2")
+	keepPreview()
+	f.previewMoves("/brokers/decommission?broker=1", "100MB/s")
+	f.waitRow("Broker 3", "0 → 3")
+	keepPreview()
+	f.open("/topics/move?name=orders")
+	f.clickOn(`input[name="to"][value="3"]`)
+	f.click("Preview")
+	keepPreview()
+
+	f.previewMoves("/brokers/decommission?broker=3", "100MB/s")
+	f.confirm("")
+	f.click("Show progress")
+	f.waitText("The decommission of broker 3 has finished")
+
+	for _, preview := range previews {
+		f.open(preview)
+		f.confirm("")
+		f.waitText("broker 3 has been cordoned")
+		f.waitThrottled(false)
+	}
+	f.waitReplicas(1, 6)
+	f.waitReplicas(3, 0)
+}
+
 func TestRunOfKilledProcessIsCancelledOrResumed(t *testing.T) {
 	f := startUneven(t)
 	abandon := func() {
@@ -138,7 +171,10 @@ func TestRunOfKilledProcessIsCancelledOrResumed(t *testing.T) {
 	abandon()
 	f.click("Resume here")
 	f.click("Preview")
-	f.waitText("This takes over an unfinished run")
+	f.waitText("This takes over an unfinished run", "20 kB/s")
+	f.waitNoText("50 MB/s")
+	f.previewMoves("/brokers/rebalance", "50MB/s")
+	f.waitText("replaces the unfinished run's 20 kB/s")
 	f.pasteCommand()
 	f.waitThrottled(false)
 	f.waitReplicas(1, 2)

@@ -184,7 +184,8 @@ func (s *State) alterConfigs(r kmsg.IncrementalAlterConfigsRequestResource) int1
 }
 
 func (s *State) describeDirs(broker int32) []kmsg.DescribeLogDirsResponseDir {
-	dirs := []kmsg.DescribeLogDirsResponseDir{{Dir: "/a"}, {Dir: "/b"}}
+	isCordoned := s.Configs[fmt.Sprint(broker)]["cordoned.log.dirs"] == "*"
+	dirs := []kmsg.DescribeLogDirsResponseDir{{Dir: "/a", IsCordoned: isCordoned}, {Dir: "/b", IsCordoned: isCordoned}}
 	if free, isKnown := s.Free[broker]; isKnown {
 		for i := range dirs {
 			dirs[i].TotalBytes, dirs[i].UsableBytes = 1e6, free[i]
