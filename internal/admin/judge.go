@@ -1,19 +1,12 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 
 	"weir/internal/admin/client"
-	"weir/internal/base/meaning"
-	"weir/internal/cli"
-	"weir/internal/config"
 	"weir/internal/measure/traffic"
 	"weir/internal/registry"
 )
@@ -102,6 +95,10 @@ type Judge struct {
 	LacksSubject func(registry.Subject) bool
 	ReadOffences func(topic string) (_ traffic.Offences, isComplete bool)
 	CountBrokers func() (_ int, isKnown bool)
+	// FindDefault returns what a topic gets for a key that it does not set, or nil if that is unknown.
+	FindDefault func(key string) *string
+	// FindReplicas returns the replication factor of a new topic that chooses none, or 0 if that is unknown.
+	FindReplicas func() int
 }
 
 // NewJudge returns a Judge that reads the nodes' settings, defaults and logins at most once.
@@ -141,100 +138,6 @@ func (j Judge) logins() NodeLogins {
 		return NodeLogins{}
 	}
 	return j.ReadLogins()
-}
-
-// JudgeSetting judges a change of a topic's or a broker's setting. A nil value is a reset.
-func JudgeSetting(key, old string, value *string) []Risk {
-	if text := DataLossRisk(TopicKey(key), old, value); text != "" {
-		if tiny := config.ExplainTinyLimit(key, *cmp.Or(value, new(""))); tiny != "" {
-			text += " " + tiny + "."
-		}
-		return []Risk{{RiskDeletesRecords, text}}
-	}
-	if affectsConnections(key) {
-		const text = " decides who can connect. With a wrong value, clients and other nodes are cut off."
-		return []Risk{{RiskCutsOff, key + text}}
-	}
-	if value == nil || *value == old {
-		return nil
-	}
-	return judgeWriteLimit(key, *value)
-}
-
-// judgeWriteLimit judges a topic's or a broker's limit that hardly any batch of records meets.
-func judgeWriteLimit(key, value string) []Risk {
-	const leastBytes, leastAgeMs = 1000, 1000
-	n, err := strconv.ParseInt(config.Trim(value), 10, 64)
-	if err != nil || n < 0 {
-		return nil // the controller refuses it
-	}
-	const format = "With %s=%d, brokers refuse every batch that is %s, which can stop all writes. " +
-		"A value may have a unit, as in %s."
-	switch TopicKey(key) {
-	case "max.message.bytes":
-		if n < leastBytes {
-			size := "larger than " + cli.Count(n, "byte")
-			return []Risk{{RiskStopsWrites, fmt.Sprintf(format, key, n, size, "10MiB")}}
-		}
-	case "message.timestamp.before.max.ms":
-		if n < leastAgeMs {
-			age := fmt.Sprintf("older than %d ms", n)
-			return []Risk{{RiskStopsWrites, fmt.Sprintf(format, key, n, age, "7d")}}
-		}
-	}
-	return nil
-}
-
-// NeedsAllReplicas reports whether a min.insync.replicas leaves a replicated partition no replica to spare.
-func NeedsAllReplicas(replicas, minimum int) bool { return replicas > 1 && replicas <= minimum }
-
-// JudgeMinimum judges a new min.insync.replicas of a topic whose partitions have a number of replicas.
-func JudgeMinimum(replicas int, value string) []Risk {
-	minimum, err := strconv.Atoi(value)
-	if err != nil || value == meaning.BuiltInMinISR || !NeedsAllReplicas(replicas, minimum) {
-		return nil
-	}
-	const format = "No replica to spare: with %d replicas and min.insync.replicas=%d, " +
-		"writes fail while any one of them is down."
-	return []Risk{{RiskStopsWrites, fmt.Sprintf(format, replicas, minimum)}}
-}
-
-// affectsConnections also recognizes a key that has a listener's prefix.
-func affectsConnections(key string) bool {
-	parts := []string{"listener", "ssl.", "sasl.", "principal.", "max.connection"}
-	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(key, part) })
-}
-
-// judgeReplicas judges a replication factor of 2, which looks safe but is not, where the cluster has room for more.
-func (j Judge) judgeReplicas(replicas int) []Risk {
-	if replicas != 2 {
-		return nil
-	}
-	if j.CountBrokers != nil {
-		brokers, isKnown := j.CountBrokers()
-		if isKnown && brokers < config.DefaultReplicas {
-			return nil
-		}
-	}
-	return []Risk{{RiskLosesWrites, "While one of two replicas is down, the other alone acknowledges writes, which " +
-		"are lost if its disk fails. With min.insync.replicas=2, writes stop instead. Three replicas avoid both."}}
-}
-
-// JudgeNewTopic judges the replication factor and the settings that were chosen for a new topic.
-func (j Judge) JudgeNewTopic(topic string, replicas int, values map[string]string) (risks []Risk) {
-	if config.TurnsSyncsOff(values[config.KeySync]) {
-		risks = append(risks, Risk{RiskLosesWrites, syncsOffRisk})
-	}
-	risks = append(risks, j.judgeReplicas(replicas)...)
-	for _, text := range ExplainTinyLimits(values) {
-		risks = append(risks, Risk{RiskKeepsLittle, text + ". A value may have a unit, as in 30d or 10GiB."})
-	}
-	edits := map[string]*string{}
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		risks = append(risks, judgeWriteLimit(key, values[key])...)
-		edits[key] = new(values[key])
-	}
-	return append(risks, j.JudgeRequirement(SchemaEdit{Topic: topic, IsNew: true, Edits: edits})...)
 }
 
 // JudgeGrowth judges adding partitions to a topic.

@@ -43,7 +43,7 @@ func TestSettingsThatStopWrites(t *testing.T) {
 	checkKinds(t, "a small limit that works", JudgeSetting("max.message.bytes", "1048588", new("1000")))
 	checkKinds(t, "the same limit", JudgeSetting("max.message.bytes", "10", new("10")))
 	checkKinds(t, "a reset", JudgeSetting("max.message.bytes", "10", nil))
-	checkKinds(t, "no spare replica", JudgeMinimum(3, "3"), RiskStopsWrites)
-	checkKinds(t, "a spare replica", JudgeMinimum(3, "2"))
-	checkKinds(t, "a single replica", JudgeMinimum(1, "2"))
+	checkKinds(t, "no spare replica", JudgeMinimum(3, "2", new("3")), RiskStopsWrites)
+	checkKinds(t, "a spare replica", JudgeMinimum(3, "1", new("2")))
+	checkKinds(t, "a single replica", JudgeMinimum(1, "1", new("2")))
 }

@@ -36,6 +36,16 @@ func appendNew[T comparable](list, more []T) []T {
 	return list
 }
 
+// CheckAccepted refuses a change that is judged again, and has a kind of risk that was not shown.
+func (p *Preview) CheckAccepted(shown Preview) error {
+	for _, risk := range p.Risks {
+		if !slices.ContainsFunc(shown.Risks, func(r Risk) bool { return r.Kind == risk.Kind }) {
+			return Refusef("there is a new risk since the preview, so nothing was changed: %s", risk.Text)
+		}
+	}
+	return nil
+}
+
 // Refusal is why an operation does not do what was asked. Nothing has failed, and nothing was changed.
 type Refusal string
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 )
 
@@ -19,32 +20,77 @@ func TopicKey(key string) string {
 	return key
 }
 
-// DataLossRisk says how changing a key can delete records, or returns "" if it cannot. A nil value is a reset, which counts
-// as risky because brokers do not always report the value that it leads to.
+// findKey returns the row of a topic's or a broker's key. For a default of topics, that is the row of their key.
+func findKey(name string) (_ *config.Key, isKnown bool) {
+	if k, isOfTopics := config.Lookup(config.ScopeTopic, TopicKey(name)); isOfTopics {
+		return k, true
+	}
+	k, _, isKnown := config.BaseKey(name)
+	return k, isKnown
+}
+
+// FindRisk returns what a change of a topic's or a broker's key can harm.
+func FindRisk(key string) config.Risk {
+	if k, isKnown := findKey(key); isKnown && k.Dynamic {
+		return k.Risk
+	}
+	// A listener's keys have more spellings than the table, and older brokers change more of them while they run.
+	if strings.Contains(key, "listener") {
+		return config.RiskAccess
+	}
+	return config.RiskNone
+}
+
+// ResolveSetting returns a value as brokers read it, so that no spelling gets past a judgement. It returns an invalid
+// value as it is, since brokers refuse that.
+func ResolveSetting(key, text string) string {
+	k, isKnown := findKey(key)
+	if !isKnown || k.Risk == config.RiskMinimum && text == meaning.BuiltInMinISR {
+		return text
+	}
+	return k.Normalize(text)
+}
+
+func resolveChange(key, old string, value *string) (before string, after *string) {
+	if value != nil {
+		after = new(ResolveSetting(key, *value))
+	}
+	return ResolveSetting(key, old), after
+}
+
+// DataLossRisk says how changing a key can delete records, or returns "" if it cannot. A nil value is a reset to an
+// unknown value, which counts as risky.
 func DataLossRisk(key, old string, value *string) string {
-	switch key {
-	case "retention.ms":
+	old, value = resolveChange(key, old, value)
+	switch FindRisk(key) {
+	case config.RiskAge:
 		return riskIf(isLower(old, value),
 			"Records older than the new retention will be deleted, some of them up to segment.ms later.")
-	case "retention.bytes":
+	case config.RiskSize:
 		return riskIf(isLower(old, value), "The oldest records of partitions above the new size will be deleted.")
-	case "delete.retention.ms":
+	case config.RiskTombstones:
 		return riskIf(isLower(old, value), "Tombstones will be deleted sooner, so slow consumers can miss deletions.")
-	case "min.compaction.lag.ms", "max.compaction.lag.ms":
+	case config.RiskCompaction:
 		return riskIf(isLower(old, value), "Compaction can delete a key's earlier values sooner.")
-	case "cleanup.policy":
+	case config.RiskCleanup:
 		return policyRisk(old, value)
-	case "unclean.leader.election.enable":
-		return riskIf(old != "true" && mayBe(value, "true"), "A replica that lacks acknowledged records can lead. They are then lost.")
-	case config.KeySync:
-		return riskIf(!mayBe(&old, "false") && mayBe(value, "false"), syncsOffRisk)
-	case "weir.acks.one.commit.enable":
-		return riskIf(!mayBe(&old, "false") && mayBe(value, "false"),
+	case config.RiskElection:
+		return riskIf(old != "true" && mayBe(value, "true"),
+			"A replica that lacks acknowledged records can lead. They are then lost.")
+	case config.RiskSync:
+		return riskIf(old != "false" && mayBe(value, "false"), syncsOffRisk)
+	case config.RiskCommit:
+		return riskIf(old != "false" && mayBe(value, "false"),
 			"The leader alone will acknowledge writes with acks=1, so any change of leader can lose them.")
-	case "remote.storage.enable":
-		return riskIf(old == "true" && mayBe(value, "false"), "All records that are only in remote storage will be deleted. To keep them, set remote.log.copy.disable=true instead.")
+	case config.RiskTiering:
+		return riskIf(old == "true" && mayBe(value, "false"), "All records that are only in remote storage will be "+
+			"deleted. To keep them, set remote.log.copy.disable=true instead.")
+	case config.RiskObjects:
+		return riskIf(old == "true" && mayBe(value, "false"), "Brokers will delete objects in remote storage, "+
+			"also those that the cluster from which this one was restored may still need.")
+	default:
+		return ""
 	}
-	return ""
 }
 
 func riskIf(risky bool, text string) string {
@@ -56,10 +102,7 @@ func riskIf(risky bool, text string) string {
 
 const syncsOffRisk = "With " + config.KeySync + "=false, " + config.SyncsOffRisk + "."
 
-// mayBe compares as brokers parse, without regard to case and outer spaces.
-func mayBe(value *string, word string) bool {
-	return value == nil || strings.EqualFold(config.Trim(*value), word)
-}
+func mayBe(value *string, word string) bool { return value == nil || *value == word }
 
 // isLower reports whether a limit may shrink. Negative limits are unlimited.
 func isLower(old string, value *string) bool {
@@ -75,9 +118,7 @@ func isLower(old string, value *string) bool {
 }
 
 func policyRisk(old string, value *string) string {
-	has := func(list, policy string) bool {
-		return slices.ContainsFunc(strings.Split(list, ","), func(s string) bool { return strings.EqualFold(strings.TrimSpace(s), policy) })
-	}
+	has := func(list, policy string) bool { return slices.Contains(strings.Split(list, ","), policy) }
 	gains := func(policy string) bool { return !has(old, policy) && (value == nil || has(*value, policy)) }
 	return strings.TrimSpace(riskIf(gains("delete"), "With delete, records beyond the retention limits are deleted. ") +
 		riskIf(gains("compact"), "With compact, all but the latest record of each key are deleted."))

@@ -153,7 +153,9 @@ func compareSetting(judge admin.Judge, topic, key string, want Setting, have Top
 	change := Change{Action: Update, Kind: "topic", Name: topic}
 	if want.Reset {
 		change.Detail = describeUpdate(key, shown, "default")
-		change.Risks = admin.JudgeSetting(key, normalize(key, old), nil)
+		if isOwn {
+			change.Risks, _ = judge.JudgeTopicSetting(int(have.Replicas), key, old, nil)
+		}
 		change.Command = "weir topic unset " + topic + " " + key
 		return change, isOwn
 	}
@@ -166,12 +168,9 @@ func compareSetting(judge admin.Judge, topic, key string, want Setting, have Top
 	if isOwn && normalize(key, old) == normalize(key, want.Value) {
 		return change, false
 	}
-	old = normalize(key, old)
 	ended := judge.JudgeFormer(client.TopicResource(topic), key, old, &want.Value)
-	change.Risks = append(admin.JudgeSetting(key, old, &want.Value), ended...)
-	if key == "min.insync.replicas" && want.Value != old {
-		change.Risks = append(change.Risks, admin.JudgeMinimum(int(have.Replicas), want.Value)...)
-	}
+	change.Risks, _ = judge.JudgeTopicSetting(int(have.Replicas), key, old, &want.Value)
+	change.Risks = append(change.Risks, ended...)
 	return change, true
 }
 

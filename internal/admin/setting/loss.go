@@ -2,7 +2,6 @@ package setting
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -67,8 +66,13 @@ func findInForce(entries []Entry, key string) string {
 	return ""
 }
 
-// surveyInForce is findInForce for each broker. It has "" for a broker that cannot be read, as one that is down.
+// surveyInForce is findInForce for each broker.
 func surveyInForce(ctx context.Context, c *client.Client, key string) []string {
+	return survey(ctx, c, func(entries []Entry) string { return findInForce(entries, key) })
+}
+
+// survey reads a value from each broker's settings. It has "" for a broker that cannot be read, as one that is down.
+func survey(ctx context.Context, c *client.Client, read func([]Entry) string) []string {
 	const firstVersionWithFenced = 2
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
@@ -87,23 +91,10 @@ func surveyInForce(ctx context.Context, c *client.Client, key string) []string {
 		}
 		wg.Go(func() {
 			if entries, err := Read(ctx, c, client.BrokerResource(b.NodeID)); err == nil {
-				values[i] = findInForce(entries, key)
+				values[i] = read(entries)
 			}
 		})
 	}
 	wg.Wait()
 	return values
-}
-
-// findDefault returns what a reset of a topic's key leads to. That is nil unless all brokers are seen to agree.
-func findDefault(ctx context.Context, c *client.Client, key string) *string {
-	k, known := config.Lookup(config.ScopeTopic, key)
-	if !known || len(k.Synonyms) == 0 {
-		return nil
-	}
-	values := slices.Compact(surveyInForce(ctx, c, k.Synonyms[0]))
-	if len(values) > 1 || values[0] == "" {
-		return nil
-	}
-	return &values[0]
 }

@@ -23,8 +23,8 @@ func (plan *Change) judgeMinimum(ctx context.Context, c *client.Client, source c
 	if i < 0 {
 		return nil
 	}
-	if value := plan.edits[i].Value; value != nil {
-		plan.warnOfMinimum(ctx, c, *value)
+	if plan.edits[i].Value != nil {
+		plan.warnOfMinimum(ctx, c)
 		return nil
 	}
 	refusal := c.CheckAlter(ctx, plan.Of, client.Unset(MinISRKey))
@@ -36,12 +36,7 @@ func (plan *Change) judgeMinimum(ctx context.Context, c *client.Client, source c
 		return err
 	}
 	broker := int32(id)
-	req := inforce.NewRequest(broker)
-	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", broker, req)
-	if err != nil {
-		return err
-	}
-	n, err := inforce.Read(broker, resp)
+	n, err := readNode(ctx, c, broker)
 	if err != nil {
 		return err
 	}
@@ -57,33 +52,39 @@ func (plan *Change) judgeMinimum(ctx context.Context, c *client.Client, source c
 	return nil
 }
 
-func (plan *Change) warnOfMinimum(ctx context.Context, c *client.Client, value string) {
-	minimum, err := strconv.Atoi(value)
-	if err != nil || minimum < 2 || value == meaning.BuiltInMinISR {
-		return // the controller refuses an invalid value
+// warnOfMinimum judges a new min.insync.replicas of brokers for each topic that inherits it.
+func (plan *Change) warnOfMinimum(ctx context.Context, c *client.Client) {
+	i := slices.IndexFunc(plan.edits, func(e Edit) bool { return e.Key == MinISRKey && e.Value != nil })
+	if i < 0 {
+		return
 	}
-	tight, err := listTightTopics(ctx, c, minimum)
+	old, value := findMinimum(plan.current), plan.edits[i].Value
+	kind, harm := admin.RiskStopsWrites, "refuse writes while any one replica is down"
+	if *value == "1" {
+		kind, harm = admin.RiskLosesWrites, "can acknowledge writes that only one disk has"
+	}
+	harmed, err := listHeirs(ctx, c, func(p kmsg.MetadataResponseTopicPartition) bool {
+		return len(admin.JudgeMinimum(len(p.Replicas), old, value)) > 0
+	})
 	if err != nil {
 		plan.Notef("The replicas of existing topics could not be checked: %v", err)
 	}
-	if len(tight) > 0 {
-		plan.Warnf(admin.RiskStopsWrites, "With %s=%d, these topics refuse writes while any one replica is down: %s",
-			MinISRKey, minimum, cli.Some(tight))
+	if len(harmed) > 0 {
+		plan.Warnf(kind, "With %s=%s, these topics %s: %s", MinISRKey, *value, harm, cli.Some(harmed))
 	}
 }
 
-// listTightTopics returns the replicated topics that inherit the cluster's minimum, and would need all their replicas.
-func listTightTopics(ctx context.Context, c *client.Client, minimum int) (names []string, _ error) {
+// listHeirs returns the topics that inherit their minimum, and have a partition that is harmed.
+func listHeirs(
+	ctx context.Context, c *client.Client, isHarmed func(kmsg.MetadataResponseTopicPartition) bool,
+) (names []string, _ error) {
 	topics, err := c.AllTopics(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	isTight := func(p kmsg.MetadataResponseTopicPartition) bool {
-		return admin.NeedsAllReplicas(len(p.Replicas), minimum)
-	}
 	var resources []client.Resource
 	for _, t := range topics {
-		if slices.ContainsFunc(t.Partitions, isTight) {
+		if slices.ContainsFunc(t.Partitions, isHarmed) {
 			resources = append(resources, client.TopicResource(*t.Topic))
 		}
 	}

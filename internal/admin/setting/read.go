@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
 	"weir/internal/config"
+	"weir/internal/config/inforce"
 )
 
 // Entry is a key with its value and source.
@@ -45,6 +47,30 @@ func appendUnlisted(entries []Entry) []Entry {
 		}
 	}
 	return entries
+}
+
+// AddUnset adds Weir's own keys to a broker's settings, which list those only where they are set.
+func AddUnset(ctx context.Context, c *client.Client, broker int32, entries []Entry) ([]Entry, error) {
+	n, err := readNode(ctx, c, broker)
+	if err != nil || !n.Weir {
+		return entries, err
+	}
+	for _, k := range config.Keys(config.ScopeBroker) {
+		isListed := slices.ContainsFunc(entries, func(e Entry) bool { return e.Name == k.Name })
+		if strings.HasPrefix(k.Name, "weir.") && !k.Internal && !isListed {
+			entries = append(entries, Entry{Name: k.Name, Value: k.Default, Source: kmsg.ConfigSourceDefaultConfig})
+		}
+	}
+	return sortByKey(entries), nil
+}
+
+func readNode(ctx context.Context, c *client.Client, broker int32) (inforce.Node, error) {
+	req := inforce.NewRequest(broker)
+	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", broker, req)
+	if err != nil {
+		return inforce.Node{}, err
+	}
+	return inforce.Read(broker, resp)
 }
 
 func sortByKey(entries []Entry) []Entry {

@@ -25,22 +25,19 @@ func (plan *Change) judgeTopic(ctx context.Context, c *client.Client, edits []Ed
 	if err != nil {
 		return err
 	}
+	plan.topicID = t.ID
 	described := Values(plan.current)
 	schemaEdit := admin.SchemaEdit{Topic: t.Name, Before: described, Edits: map[string]*string{}}
 	for _, edit := range edits {
 		schemaEdit.Edits[edit.Key] = edit.Value
 	}
-	judge := schemas.InformJudge(ctx, c, admin.Judge{})
+	judge := InformJudge(ctx, c, schemas.InformJudge(ctx, c, admin.Judge{}))
 	plan.Risks = append(plan.Risks, judge.JudgeRequirement(schemaEdit)...)
 	before := maps.Clone(described)
 	maps.Copy(before, former)
 	after, concernsRetention := maps.Clone(before), false
 	for _, edit := range edits {
-		value := edit.Value
-		if value == nil && canDelete(edit.Key) {
-			value = findDefault(ctx, c, edit.Key)
-		}
-		risks := admin.JudgeSetting(edit.Key, described[edit.Key], value)
+		risks, value := judge.JudgeTopicSetting(t.ReplicationFactor(), edit.Key, described[edit.Key], edit.Value)
 		plan.Risks = slices.Concat(plan.Risks, risks, former.JudgeEnd(edit.Key, described[edit.Key], edit.Value))
 		if edit.Key == "retention.ms" && len(risks) > 0 && after[policyKey] == before[policyKey] {
 			after[policyKey] = described[policyKey] // a lowered limit deletes despite a former policy
@@ -51,9 +48,6 @@ func (plan *Change) judgeTopic(ctx context.Context, c *client.Client, edits []Ed
 		delete(after, edit.Key)
 		if value != nil {
 			after[edit.Key] = *value
-		}
-		if edit.Key == MinISRKey {
-			plan.Risks = append(plan.Risks, admin.JudgeMinimum(t.ReplicationFactor(), after[MinISRKey])...)
 		}
 		concernsRetention = concernsRetention || slices.Contains(admin.RetentionKeys(), edit.Key)
 	}

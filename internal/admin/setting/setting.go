@@ -1,7 +1,7 @@
 // Package setting reads and changes the settings of a topic or of brokers, for commands and the console.
 //
 //	setting.go    a change, and its plan
-//	read.go       the current values
+//	read.go       the current values;  defaults.go  the values that topics inherit
 //	loss.go       which edits can delete records;  retention.go  what a topic's retention then means
 //	minimum.go    min.insync.replicas;  rules.go  the rules for topics
 package setting
@@ -55,8 +55,10 @@ type Change struct {
 	// Requests has what is sent for each edit. A reset may have to store a default.
 	Requests []kmsg.IncrementalAlterConfigsRequestResourceConfig
 
-	edits   []Edit
+	edits   []Edit // with their values as brokers read them
+	source  client.Resource
 	current []Entry
+	topicID [16]byte
 }
 
 // Plan judges edits. current is what Read has returned for the resource, or for all brokers what it has for one of
@@ -64,13 +66,14 @@ type Change struct {
 func Plan(
 	ctx context.Context, c *client.Client, of, source client.Resource, current []Entry, edits []Edit,
 ) (*Change, error) {
-	plan := &Change{Of: of, edits: edits, current: current}
+	plan := &Change{Of: of, source: source, current: current}
 	for _, edit := range edits {
 		request := client.Unset(edit.Key)
 		if edit.Value != nil {
 			request = client.Set(edit.Key, *edit.Value)
+			edit.Value = new(admin.ResolveSetting(edit.Key, *edit.Value))
 		}
-		plan.Requests = append(plan.Requests, request)
+		plan.Requests, plan.edits = append(plan.Requests, request), append(plan.edits, edit)
 	}
 	var err error
 	isTopic := of.Type == kmsg.ConfigResourceTypeTopic
@@ -81,9 +84,10 @@ func Plan(
 		err = plan.judgeMinimum(ctx, c, source)
 	default:
 		plan.judgeScope()
+		plan.warnOfMinimum(ctx, c)
 	}
 	var effective []Edit
-	for i, edit := range edits {
+	for i, edit := range plan.edits {
 		isReset := plan.Requests[i].Value == nil // judgeMinimum may have replaced a reset
 		if isReset && isInherited(find(current, edit.Key), of) {
 			plan.Notef("The key %s is not set for %s, so its value stays.", edit.Key, plan.Subject())
@@ -122,6 +126,28 @@ func (plan *Change) Subject() string {
 // Check asks whether the cluster would accept the change.
 func (plan *Change) Check(ctx context.Context, c *client.Client) error {
 	return c.CheckAlter(ctx, plan.Of, plan.Requests...)
+}
+
+// Recheck judges the change again, for a preview that somebody has had time to read. It refuses the change if the
+// preview no longer describes it.
+func (plan *Change) Recheck(ctx context.Context, c *client.Client) error {
+	current, err := ReadToShow(ctx, c, plan.source)
+	if err != nil {
+		return err
+	}
+	for _, edit := range plan.edits {
+		if value := Value(find(current, edit.Key)); value != Value(find(plan.current, edit.Key)) {
+			return admin.Refusef("%s has become %q since the preview, so nothing was changed", edit.Key, value)
+		}
+	}
+	now, err := Plan(ctx, c, plan.Of, plan.source, current, plan.edits)
+	if err != nil {
+		return err
+	}
+	if now.topicID != plan.topicID {
+		return admin.Refusef("%s was created anew since the preview, so nothing was changed", plan.Subject())
+	}
+	return now.CheckAccepted(plan.Preview)
 }
 
 // Run makes all edits or none.

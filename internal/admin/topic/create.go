@@ -123,8 +123,16 @@ func newCreation(
 		chosen["cleanup.policy"] = cleanup
 	}
 	for _, setting := range request.Configs {
-		values[setting.Name], chosen[setting.Name] = *setting.Value, *setting.Value
+		value := admin.ResolveSetting(setting.Name, *setting.Value)
+		values[setting.Name], chosen[setting.Name] = value, value
 		concernsRetention = concernsRetention || slices.Contains(admin.RetentionKeys(), setting.Name)
+	}
+	judge.FindReplicas = func() int { return int(plan.Replicas) }
+	judge.FindDefault = func(key string) *string {
+		if value, isKnown := values[key]; isKnown {
+			return &value
+		}
+		return nil
 	}
 	plan.Risks = append(plan.Risks, judge.JudgeNewTopic(plan.Name, int(request.ReplicationFactor), chosen)...)
 	retention, expires := admin.ReadRetention(values)
@@ -145,6 +153,15 @@ func suggestKey(err error, settings []kmsg.CreateTopicsRequestTopicConfig) error
 		}
 	}
 	return err
+}
+
+// Recheck judges the creation again, for a preview that somebody has had time to read.
+func (plan *Creation) Recheck(ctx context.Context, c *client.Client) error {
+	now, err := PlanCreation(ctx, c, plan.request)
+	if err != nil {
+		return err
+	}
+	return now.CheckAccepted(plan.Preview)
 }
 
 // Run creates the topic.

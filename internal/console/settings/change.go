@@ -10,7 +10,6 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/setting"
 	"weir/internal/cli/amount"
@@ -87,10 +86,8 @@ func (o Owner) Plan(r *web.Request, e Entry, target client.Resource) (*web.Chang
 			g.If(ignored != "", ui.Notice(ui.Info, ignored)),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
-			// The preview judged the risk by the old value.
-			if now, err := o.Find(r, e.Name); err != nil || setting.Value(now) != setting.Value(e) {
-				const stale = "%s has become %q since the preview, so nothing was changed"
-				return web.Result{}, cmp.Or(err, admin.Refusef(stale, e.Name, setting.Value(now)))
+			if err := plan.Recheck(r.Ctx, r.Client); err != nil {
+				return web.Result{}, web.Needs(err, "%s", o.right(kmsg.ACLOperationDescribeConfigs))
 			}
 			result := web.Result{Text: e.Name + " was " + strings.ToLower(action) + "."}
 			return result, o.explainRefusal(plan.Run(r.Ctx, r.Client))

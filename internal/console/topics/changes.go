@@ -108,6 +108,9 @@ func planCreate(r *web.Request) (*web.Change, error) {
 		Title: "Create topic " + name, Action: "Create topic", Back: "/topics",
 		Preview: ui.Facts(facts...), Command: r.Command("topics", args...),
 		Run: func(r *web.Request) (web.Result, error) {
+			if err := plan.Recheck(r.Ctx, r.Client); err != nil {
+				return web.Result{}, web.Needs(err, "CREATE on topic %s", name)
+			}
 			text := "Topic " + name + " was created."
 			result := web.Result{Text: text, Next: web.TopicURL(name), NextLabel: "Open the topic"}
 			return result, web.Needs(plan.Run(r.Ctx, r.Client), "CREATE on topic %s", name)

@@ -22,6 +22,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/manifest"
 	"weir/internal/admin/schemas"
+	"weir/internal/admin/setting"
 	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
@@ -131,7 +132,7 @@ func makePlan(ctx context.Context, s *short.Session, spec *manifest.Spec, o Opti
 		return nil, err
 	}
 	unread := r.readLeftovers(ctx, spec)
-	r.state.Judge = schemas.InformJudge(ctx, s.Client, s.NewJudge(ctx))
+	r.state.Judge = setting.InformJudge(ctx, s.Client, schemas.InformJudge(ctx, s.Client, s.NewJudge(ctx)))
 	plan := manifest.NewPlan(spec, &r.state, o.PruneACLs)
 	plan.Warnings = append(plan.Warnings, unread...)
 	return plan, nil

@@ -51,7 +51,8 @@ func TestBuiltInMinimumIsShownAndRestored(t *testing.T) {
 	c.Expect(short.Session{Yes: true}, set("2"), 0, `Changed`)
 	c.Await(plain, ofCluster, 0, `min.insync.replicas 2 - cluster`)
 	c.Await(plain, ofPair, 0, `min.insync.replicas 2 - cluster`)
-	c.Expect(plain, set("1"), 0, `Changed`)
+	c.Expect(plain, set(" 1"), 1, `only one disk has: triple .*--yes`)
+	c.Expect(short.Session{Yes: true}, set("1"), 0, `Changed`)
 	c.Await(plain, ofPair, 0, `min.insync.replicas 1 - cluster`)
 
 	c.Expect(plain, unsetMinimum, 0, `The default is 2`)

@@ -201,6 +201,12 @@ func Config(ctx context.Context, s *short.Session, broker int32, keys []string, 
 	if err != nil {
 		return err
 	}
+	if all || len(keys) > 0 {
+		settings, err = setting.AddUnset(ctx, s.Client, read, settings)
+		if err != nil {
+			return err
+		}
+	}
 	table, err := short.SettingsTable(settings, keys, all)
 	if err != nil {
 		return err

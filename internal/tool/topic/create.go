@@ -90,10 +90,18 @@ func confirmCreations(ctx context.Context, s *short.Session, plans []*topic.Crea
 	switch {
 	case s.DryRun:
 		return nil
-	case len(plans) == 1:
-		return s.ConfirmIfWarned(ctx, "create topic %s", plans[0].Name)
+	case len(all.Risks) == 0 || s.Yes:
+		return nil
 	}
-	return s.ConfirmIfWarned(ctx, "create %s", cli.Count(len(plans), "topic"))
+	what := "topic " + plans[0].Name
+	if len(plans) > 1 {
+		what = cli.Count(len(plans), "topic")
+	}
+	if err := s.Confirm(ctx, "create %s", what); err != nil {
+		return err
+	}
+	// The question may have been open for a long time, and the topics differ only in their names.
+	return plans[0].Recheck(ctx, s.Client)
 }
 
 // creationReport collects what has become of each name.

@@ -134,7 +134,7 @@ func TestLostQuorumIsRecovered(t *testing.T) {
 		for _, id := range []string{"2", "3"} {
 			wantWeir(t, 0, []string{"cluster", "unregister", "--bootstrap-server", survivor.Addr, "--id", id})
 		}
-		wantWeir(t, 0, []string{"cluster", "set", "--bootstrap-server", survivor.Addr, "min.insync.replicas=1"})
+		wantWeir(t, 0, []string{"cluster", "set", "-b", survivor.Addr, "min.insync.replicas=1", "--yes"})
 		produceValues(t, survivor, "kept", "c")
 		wantValues(t, survivor, "kept", "a", "b", "c")
 

@@ -37,7 +37,11 @@ func TestObjectsStayUntilDeletionsAreAllowed(t *testing.T) {
 	if hasDeleted() {
 		t.Fatal("segments were deleted")
 	}
-	if out := testnode.Weir(t, "", append(strings.Fields(allow)[1:], "-b", n.Addr)...); out.Code != 0 {
+	command := append(strings.Fields(allow)[1:], "-b", n.Addr)
+	if out := testnode.Weir(t, "", command...); out.Code != 1 || !strings.Contains(out.Stderr, "may still need") {
+		t.Fatalf("without consent: %+v", out)
+	}
+	if out := testnode.Weir(t, "", append(command, "--yes")...); out.Code != 0 {
 		t.Fatalf("%+v", out)
 	}
 	testnode.Until(t, testnode.Patience, "the deletion", func() error {

@@ -115,6 +115,11 @@ func (s *Session) Configure(
 	if err := s.ConfirmIfWarned(ctx, "change the settings of %s", plan.Subject()); err != nil {
 		return err
 	}
+	if len(plan.Risks) > 0 && !s.Yes { // the question may have been open for a long time
+		if err := plan.Recheck(ctx, s.Client); err != nil {
+			return err
+		}
+	}
 	if err := plan.Run(ctx, s.Client); err != nil {
 		return err
 	}
