@@ -43,7 +43,7 @@ func (r *budgetRig) send(frame []byte) net.Conn {
 		r.t.Fatal(err)
 	}
 	r.stats.Accepted.Add(1)
-	r.serve(&boundListener{name: listenerName, life: r.t.Context()}, server, counted)
+	r.serve(bindInMemory(r.t.Context(), Security{}), server, counted)
 	r.t.Cleanup(func() { client.Close() })
 	go func() { _, _ = client.Write(frame) }() // a failure shows as a missing response
 	synctest.Wait()

@@ -543,7 +543,7 @@ func FuzzConnection(f *testing.F) {
 		if _, err := s.admission.admit(context.Background(), listenerName, addrOf(server.RemoteAddr())); err != nil {
 			t.Fatal(err)
 		}
-		s.serve(&boundListener{name: listenerName, life: context.Background()}, server, counted)
+		s.serve(bindInMemory(context.Background(), Security{}), server, counted)
 		go func() {
 			_, _ = client.Write(sent)
 			client.Close()

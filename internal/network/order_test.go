@@ -52,7 +52,7 @@ func newBubble(t *testing.T) *bubble {
 		t.Fatal(err)
 	}
 	s.stats.Accepted.Add(1)
-	s.serve(&boundListener{name: listenerName, life: t.Context()}, server, counted)
+	s.serve(bindInMemory(t.Context(), Security{}), server, counted)
 	go b.read()
 	return b
 }

@@ -29,7 +29,7 @@ func TestOverflowCountsSilenceInTheListenersQueue(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := newConn(s, &boundListener{}, accepted)
+		c, err := newConn(s, bindInMemory(t.Context(), Security{}), accepted)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -125,10 +125,16 @@ func startPipeServer(t testing.TB, o Options) pipeServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stop(t, s) })
-	l := &boundListener{name: listenerName, life: s.ctx}
-	l.security.Store(&o.Listeners[0].Security)
+	l := bindInMemory(s.ctx, o.Listeners[0].Security)
 	l.handshakes = newHandshakeQueue(1)
 	return pipeServer{s, t, l}
+}
+
+// bindInMemory returns a listener without a socket.
+func bindInMemory(life context.Context, security Security) *boundListener {
+	l := &boundListener{name: listenerName, life: life}
+	l.security.Store(&security)
+	return l
 }
 
 func (s pipeServer) connect() net.Conn {
