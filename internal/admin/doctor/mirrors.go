@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/escape"
 	"weir/internal/base/notice"
 	"weir/internal/cli"
+	"weir/internal/config"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
@@ -72,12 +73,6 @@ func troubledMirrors(c *Cluster) (out []Finding) {
 			}
 		}
 		out = append(out, c.stalledMirrors(link, groups)...)
-		if c.Mirrors.LacksSchemas(link.Name) {
-			out = append(out, Finding{
-				Severity: Advice, Title: "link " + link.Name + " copies records without their schemas",
-				Why: survey.SchemaRisk, Cures: []Cure{{What: survey.SchemaAdvice}},
-			})
-		}
 	}
 	return out
 }
@@ -175,6 +170,9 @@ func refineStoppedMirror(c *Cluster, n Notice, f *Finding) bool {
 
 // refineConflict says so if the link mirrors nothing, as when its two clusters were swapped.
 func refineConflict(c *Cluster, n Notice, f *Finding) bool {
+	if n.Subject == config.RegistryTopic {
+		f.Why += "; copied records can be decoded with the wrong schema"
+	}
 	if link := n.Details["link"]; c.Mirrors != nil && c.Mirrors.State.Link(link) != nil && len(c.Mirrors.Mirrors(link)) == 0 {
 		f.Cures = append(f.Cures, Cure{
 			What:    "the link mirrors nothing; if this cluster is the source, remove it, and create it on the other one",

@@ -8,7 +8,6 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/base/escape"
-	"weir/internal/base/meaning"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/mirror"
@@ -68,7 +67,7 @@ func (c *Cluster) isBeingRestored(topic string) bool {
 
 // isRestoreLink reports whether a link exists only for a restore into this cluster. Advice for mirrors misleads there.
 func isRestoreLink(link *mirror.Link) bool {
-	return link != nil && strings.HasPrefix(link.SourceClusterID, meaning.BackupSourcePrefix)
+	return link != nil && link.IsRestore()
 }
 
 func (c *Cluster) incompleteRestore(link *mirror.Link) Finding {

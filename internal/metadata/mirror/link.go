@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/internal/base/lazy"
+	"weir/internal/base/meaning"
 	"weir/internal/base/pattern"
 	"weir/internal/config"
 )
@@ -67,8 +68,22 @@ func DeleteLink(name string) []Edit {
 	return []Edit{{Key: linkPrefix + name}, {Key: sourcePrefix + name}}
 }
 
-// SelectsTopic reports whether a link of a Set copies the source's topic with this name. It never copies an internal one.
-func (l *Link) SelectsTopic(name string) bool { return !IsInternal(name) && l.topics.has(name) }
+// SelectsTopic reports whether a link of a Set copies the source's topic with this name. Records mean nothing
+// without their schemas, so it takes the registry's topic unless that is excluded. A restore merges schemas instead.
+func (l *Link) SelectsTopic(name string) bool {
+	if name == config.RegistryTopic && l.topics.include != nil && !l.IsRestore() {
+		return !l.topics.excludes(name)
+	}
+	return l.MatchesTopic(name)
+}
+
+// MatchesTopic reports whether the patterns themselves select a topic. They never select an internal one.
+func (l *Link) MatchesTopic(name string) bool { return !IsInternal(name) && l.topics.has(name) }
+
+// IsRestore reports whether the link exists only to restore a backup into this cluster.
+func (l *Link) IsRestore() bool {
+	return strings.HasPrefix(l.SourceClusterID, meaning.BackupSourcePrefix)
+}
 
 // SelectsGroup reports whether a link of a Set copies the group's offsets.
 func (l *Link) SelectsGroup(name string) bool { return l.groups.has(name) }
@@ -126,8 +141,10 @@ func (l *Link) Compile() error {
 type selection struct{ include, exclude *regexp.Regexp }
 
 func (s selection) has(name string) bool {
-	return s.include != nil && s.include.MatchString(name) && (s.exclude == nil || !s.exclude.MatchString(name))
+	return s.include != nil && s.include.MatchString(name) && !s.excludes(name)
 }
+
+func (s selection) excludes(name string) bool { return s.exclude != nil && s.exclude.MatchString(name) }
 
 func compileSelection(what, include, exclude string) (s selection, err error) {
 	if include != "" {

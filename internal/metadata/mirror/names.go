@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"weir/internal/config"
 )
 
 // The state of an ended topic is deleted with the topic. Its name then stays out of the link's reach as a quoted alternative at the
@@ -67,6 +69,9 @@ func (l *Link) Mirrored(t *Topic) bool {
 
 // MaySelectPrefix reports false if no name in a link's pattern of topics can begin with prefix.
 func (l *Link) MaySelectPrefix(prefix string) bool {
+	if strings.HasPrefix(config.RegistryTopic, prefix) && l.SelectsTopic(config.RegistryTopic) {
+		return true
+	}
 	alternatives := []string{l.Topics}
 	if !strings.ContainsAny(l.Topics, "([") { // otherwise a bar may be nested
 		alternatives = strings.Split(l.Topics, "|")

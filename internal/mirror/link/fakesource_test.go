@@ -23,6 +23,7 @@ type sourceTopic struct {
 	retention  string
 	minISR     string
 	denied     bool
+	isHidden   bool // from the metadata
 }
 
 type sourceGroup struct {
@@ -137,6 +138,9 @@ func (s *fakeSource) metadata(req *kmsg.MetadataRequest) *kmsg.MetadataResponse 
 		res.Brokers = append(res.Brokers, kmsg.MetadataResponseBroker{NodeID: id, Host: fmt.Sprint("source", id), Port: 9092})
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.topics)) {
+		if s.topics[name].isHidden {
+			continue
+		}
 		row := kmsg.MetadataResponseTopic{Topic: &name}
 		if !s.old {
 			row.TopicID = s.topics[name].id

@@ -49,6 +49,9 @@ type runner struct {
 	local     plan.Local // as last listed
 	listAt    time.Time  // when that is due again
 
+	schemasProbed  int64     // the link's counter when the source was last asked for the registry's topic
+	schemasProbeAt time.Time // when a refused question is repeated
+
 	mu        sync.Mutex
 	published report
 }

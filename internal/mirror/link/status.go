@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/base/notice"
+	"weir/internal/config"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 )
@@ -20,6 +21,7 @@ type report struct {
 	skippedGroups, skippedConfigs, skippedACLs []string
 	heldGroups, skippedShares                  []string
 	deniedNew, deniedMirrors                   []string
+	hidesSchemas                               bool
 }
 
 func (r *runner) publish() {
@@ -44,6 +46,9 @@ func (r *runner) status() mirror.LinkStatus {
 	s.Groups.AgeMs, s.ACLs.AgeMs = age(p.groups), age(p.acls)
 	s.Skipped = slices.Concat(p.heldGroups, p.skippedGroups, p.skippedShares, p.skippedConfigs, p.skippedACLs)
 	s.Denied = slices.Concat(p.deniedNew, p.deniedMirrors)
+	if p.hidesSchemas {
+		s.Denied = slices.Insert(s.Denied, 0, config.RegistryTopic)
+	}
 	s.Skipped, s.Denied = s.Skipped[:min(len(s.Skipped), maxNames)], s.Denied[:min(len(s.Denied), maxNames)]
 	return s
 }

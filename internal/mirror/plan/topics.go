@@ -34,7 +34,7 @@ type Topics struct {
 	Final []Mirror
 	// Absent names the Draining and Syncing topics that the source does not show, or shows with another id.
 	Absent []string
-	// Conflicts names the selected topics whose names are taken.
+	// Conflicts names the selected topics whose names are taken. The registry's topic comes first.
 	Conflicts []string
 	// Matched counts the selected topics.
 	Matched int
@@ -44,6 +44,7 @@ type Topics struct {
 func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataResponseTopic) Topics {
 	var p Topics
 	set, found := img.Mirrors(), map[uuid.UUID]bool{}
+	needsSchemas := NeedsSchemas(img, l, source)
 	for _, s := range usableTopics(source) {
 		name := *s.Topic
 		t, exists := img.Topic(name)
@@ -52,7 +53,7 @@ func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataRespo
 			state = set.Topic(t.ID)
 		}
 		own := l.Mirrored(state)
-		if l.SelectsTopic(name) {
+		if l.SelectsTopic(name) && (name != config.RegistryTopic || needsSchemas) {
 			p.Matched++
 			switch {
 			case l.Closed:
@@ -78,6 +79,13 @@ func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataRespo
 		}
 	}
 	slices.Sort(p.Absent)
+	if p.hasOutlivedSchemas(img, l) {
+		p.Conflicts = append(p.Conflicts, config.RegistryTopic)
+	}
+	if i := slices.Index(p.Conflicts, config.RegistryTopic); i >= 0 { // a status has only the first names
+		p.Conflicts = slices.Insert(slices.Delete(p.Conflicts, i, i+1), 0, config.RegistryTopic)
+		p.HoldBack(img, l)
+	}
 	return p
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
@@ -80,13 +79,12 @@ type Reader struct {
 
 // report is a broker's response to a request for its status.
 type report struct {
-	asked       time.Time
-	err         error
-	canMirror   bool
-	hasRegistry bool
-	links       []mirror.LinkStatus
-	statuses    map[image.PartitionID]*mirror.Status
-	refused     map[string]error // by topic
+	asked     time.Time
+	err       error
+	canMirror bool
+	links     []mirror.LinkStatus
+	statuses  map[image.PartitionID]*mirror.Status
+	refused   map[string]error // by topic
 }
 
 // NewReader returns a reader. It sends nothing yet.
@@ -276,7 +274,8 @@ func (r *Reader) collect(ctx context.Context, v *View) {
 func readReport(ctx context.Context, o Options, broker int32, topics []string) report {
 	out := report{asked: o.Clock.Now(), statuses: map[image.PartitionID]*mirror.Status{}, refused: map[string]error{}}
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), mirror.StatusKey, config.RegistryURLReport))
+	own := describe(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), mirror.StatusKey)
+	req.Resources = append(req.Resources, own)
 	for _, name := range topics {
 		req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeTopic, name, mirror.StatusKey))
 	}
@@ -295,9 +294,6 @@ func readReport(ctx context.Context, o Options, broker int32, topics []string) r
 }
 
 func (r *report) add(resource kmsg.DescribeConfigsResponseResource) error {
-	r.hasRegistry = r.hasRegistry || slices.ContainsFunc(resource.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
-		return c.Name == config.RegistryURLReport && c.Value != nil && *c.Value != ""
-	})
 	for _, entry := range resource.Configs {
 		if entry.Name != mirror.StatusKey || entry.Value == nil {
 			continue
@@ -324,7 +320,6 @@ func (r *Reader) join(v *View) {
 	for i, b := range v.Brokers {
 		reported := r.latest(b.ID)
 		v.Brokers[i].CanMirror, v.Brokers[i].Err = reported.canMirror, reported.err
-		v.HasRegistry = v.HasRegistry || reported.hasRegistry
 		if reported.canMirror {
 			r.writers = append(r.writers, b.ID)
 		}

@@ -22,8 +22,6 @@ type View struct {
 	Topics []Topic
 	// Links has the status of each link that a broker has reported on.
 	Links map[string]mirror.LinkStatus
-	// HasRegistry means that a broker serves the schema registry.
-	HasRegistry bool
 }
 
 // Broker is a broker that was asked for its status.

@@ -34,7 +34,7 @@ func (s *session) emptyLinkAdvice(link *mirror.Link, status mirror.LinkStatus) s
 	if len(s.view.Mirrors(link.Name)) > 0 {
 		return ""
 	}
-	own := func(t survey.Topic) bool { return t.Mirror.Writable() && link.SelectsTopic(t.Name) }
+	own := func(t survey.Topic) bool { return t.Mirror.Writable() && link.MatchesTopic(t.Name) }
 	switch {
 	case slices.ContainsFunc(s.view.Topics, own):
 		return "this cluster has such topics itself; if it is the source, --delete the link and swap the addresses: " +
@@ -68,23 +68,16 @@ func selectionNotes(link *mirror.Link, topics []survey.Topic) (notes []string) {
 
 // missingNotes returns, as clauses, what the operator probably expects a link to copy, although it does not.
 func (s *session) missingNotes(link *mirror.Link) []string {
-	notes := s.schemaNotes(link)
 	if link.Err != nil || link.Closed {
-		return notes
+		return nil
 	}
 	for name := range strings.SplitSeq(strings.ReplaceAll(link.Topics, `\.`, "."), "|") {
 		if !strings.ContainsAny(name, `*+?()[]{}^$\`) && link.SelectsTopic(name) && s.view.Topic(name) == nil {
-			return append(notes, "the link has not copied a topic named "+name+"; the source may not have it yet, or may hide it for lack of rights")
+			return []string{"the link has not copied a topic named " + name +
+				"; the source may not have it yet, or may hide it for lack of rights"}
 		}
 	}
-	return notes
-}
-
-func (s *session) schemaNotes(link *mirror.Link, planned ...string) []string {
-	if !s.view.LacksSchemas(link.Name, planned...) {
-		return nil
-	}
-	return []string{survey.SchemaRisk + "; " + survey.SchemaAdvice}
+	return nil
 }
 
 // noteUnprotected cannot tell what the source protects, because the command does not connect to it.

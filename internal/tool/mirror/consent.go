@@ -124,6 +124,9 @@ func (s *session) listSurprises(link *mirror.Link, topics []survey.Topic) []stri
 	}
 	status := s.view.Links[link.Name]
 	lines := slices.Concat(s.leftOut(status), cutover.Preview(s.view, link.Name, topics).ListMissingHeads())
+	if cause := explainMissingSchemas(status); cause != "" {
+		lines = append(lines, cause)
+	}
 	if link.Err != nil {
 		lines = append(lines, fmt.Sprintf("the stored link is invalid: %v", link.Err))
 	}

@@ -64,9 +64,15 @@ func (s *session) end(ctx context.Context) error {
 	return short.Failures(shown, s.explain(report, err))
 }
 
-// checkPromotion refuses to promote a whole link that lacks topics of the source.
+// checkPromotion refuses to promote records without their schemas, or a whole link that lacks topics of the source.
 func (s *session) checkPromotion(link *mirror.Link) error {
-	if s.o.Action != Promote || s.o.Topics != nil || link.Closed {
+	if s.o.Action != Promote || link.Closed {
+		return nil
+	}
+	if cause := explainMissingSchemas(s.view.Links[link.Name]); cause != "" {
+		return withHint(errors.New(cause), schemasAdvice)
+	}
+	if s.o.Topics != nil {
 		return nil
 	}
 	if link.Paused {

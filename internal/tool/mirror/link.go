@@ -28,6 +28,9 @@ func (s *session) create(ctx context.Context) error {
 	if err := s.storeLink(ctx, link); err != nil {
 		return err
 	}
+	if err := s.removeIfLacksSchemas(ctx); err != nil {
+		return err
+	}
 	s.Reportf("Created link %s from %s.", link.Name, link.Bootstrap)
 	return s.reportStart(ctx)
 }

@@ -7,6 +7,7 @@
 //	end.go      --promote, --failover and --cancel
 //	consent.go  the surprises about which --failover, --reverse and --rejoin ask
 //	advice.go   the likely mistakes behind a result
+//	schemas.go  the refusals of a link that lacks the source's schemas
 //	reverse.go  --reverse
 //	rejoin.go   --rejoin
 //	quiet.go    the check that topics are not written before they are truncated
@@ -184,11 +185,11 @@ func (s *session) selectTopics() (*mirror.Link, []survey.Topic, func(string) boo
 	if err := compile(&selection); err != nil {
 		return nil, nil, nil, err
 	}
-	topics = slices.DeleteFunc(topics, func(t survey.Topic) bool { return !selection.SelectsTopic(t.Name) })
+	topics = slices.DeleteFunc(topics, func(t survey.Topic) bool { return !selection.MatchesTopic(t.Name) })
 	if len(topics) == 0 {
 		return nil, nil, nil, cli.Failf("--topics %s matches no topic of link %s", cli.Quote(*s.o.Topics), s.o.Name)
 	}
-	return link, topics, selection.SelectsTopic, nil
+	return link, topics, selection.MatchesTopic, nil
 }
 
 func compile(link *mirror.Link) error {

@@ -39,6 +39,9 @@ func (s *session) rejoin(ctx context.Context) error {
 	if n := selected - len(plan); n > 0 {
 		s.Reportf("Left out: %s, promoted or copied from another cluster.", cli.Count(n, "topic"))
 	}
+	if err := s.checkSchemasRejoin(old, plan); err != nil {
+		return err
+	}
 	link := old.Next()
 	link.Closed, link.Paused, link.Source = false, false, mirror.Source{}
 	return s.truncateAndMirror(ctx, link, plan)

@@ -61,11 +61,6 @@ func (s *session) truncateAndMirror(ctx context.Context, link mirror.Link, plan 
 	if err := s.checkRefusals(plan); err != nil {
 		return err
 	}
-	var planned []string
-	for _, r := range plan {
-		planned = append(planned, r.Topic)
-	}
-	s.printNotes(s.schemaNotes(&link, planned...))
 	tails, err := s.readTails(ctx, plan)
 	if !s.o.Execute {
 		if len(tails) == 0 && err == nil {

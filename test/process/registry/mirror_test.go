@@ -8,38 +8,68 @@ import (
 	"weir/test/harness/testnode"
 )
 
-func TestMirrorWithoutSchemasIsReported(t *testing.T) {
-	t.Parallel()
-	source := start(t, testnode.New(t, testnode.Options{}))
-	backup := start(t, testnode.New(t, testnode.Options{ClusterID: "YmFja3VwLWNsdXN0ZXItMQ"}))
+// startSites returns a source with a schema and the topic orders, an empty cluster, and a function that runs a command
+// on the latter. That must fail with the text refusal, or succeed if the text is empty.
+func startSites(t *testing.T) (source, backup *testnode.Node, run func(refusal, line string) string) {
+	source = start(t, testnode.New(t, testnode.Options{}))
+	backup = start(t, testnode.New(t, testnode.Options{ClusterID: "YmFja3VwLWNsdXN0ZXItMQ"}))
 	wantID(t, source, "a", 1)
 	_, err := source.Admin(t).CreateTopic(t.Context(), 1, 1, nil, "orders")
 	must(t, err)
-	run := func(warns bool, line string) string {
+	return source, backup, func(refusal, line string) string {
 		t.Helper()
 		out := testnode.Weir(t, "", append(strings.Fields(line), "-b", backup.Addr)...)
-		text := strings.Join(strings.Fields(out.Stdout), " ")
-		if out.Code != 0 && line != "doctor" || strings.Contains(text, "the wrong schema") != warns {
+		text := strings.Join(strings.Fields(out.Stdout+out.Stderr), " ")
+		if (out.Code == 0) != (refusal == "") || !strings.Contains(text, refusal) {
 			t.Fatalf("%s: %+v", line, out)
 		}
 		return text
 	}
-	const mirror = "mirror --name dr "
-	if out := run(true, mirror+"--create --topics orders,_shemas --source-bootstrap-server "+source.Addr); !strings.Contains(out, "named _shemas") {
+}
+
+const linkDR, wrongSchema = "mirror --name dr ", "the wrong schema"
+
+func TestMirrorWithoutSchemasIsRefused(t *testing.T) {
+	t.Parallel()
+	source, backup, run := startSites(t)
+	wantID(t, backup, "own", 1)
+	create := linkDR + "--create --topics orders --source-bootstrap-server " + source.Addr
+	run("no link was created", create)
+	run("", create+" --exclude-topics _schemas")
+
+	// This is the state of a link from a release that did not take the schemas.
+	run("does not copy all", linkDR+"--alter --exclude-topics nothing")
+	run(wrongSchema, "doctor")
+	run(wrongSchema, linkDR+"--promote --execute")
+	run(wrongSchema, linkDR+"--promote --topics orders --execute")
+	run(wrongSchema, linkDR+"--failover --topics orders --execute")
+	run("", linkDR+"--failover --execute --yes")
+}
+
+func TestMirrorTakesTheSchemas(t *testing.T) {
+	t.Parallel()
+	source, backup, run := startSites(t)
+	out := run("", linkDR+"--create --topics orders,oders --source-bootstrap-server "+source.Addr)
+	if !strings.Contains(out, "named oders") || !strings.Contains(out, "mirrors 2 topics") {
 		t.Error(out)
 	}
-	run(true, "doctor")
-	run(true, mirror+"--failover")
-	run(true, mirror+"--failover --execute")
-	run(true, mirror+"--rejoin --topics orders --execute")
-	run(false, mirror+"--alter --topics orders,_schemas")
-	run(false, mirror+"--failover --execute")
-	run(false, "doctor")
-	run(false, mirror+"--rejoin --topics .*")
-	run(true, mirror+"--rejoin --topics orders --execute")
-	run(true, "doctor")
-	run(false, mirror+"--rejoin --topics _schemas --execute --yes")
-	run(false, "doctor")
+	rehearse := func(flags string) {
+		run("", linkDR+"--failover --execute --yes"+flags)
+		_, err := register(t, backup, "rehearsal")
+		must(t, err)
+	}
+	rehearse("")
+	run(wrongSchema, linkDR+"--rejoin --topics orders --execute")
+	run("", linkDR+"--rejoin --topics .* --execute --yes")
+
+	rehearse(" --topics _schemas")
+	testnode.Until(t, testnode.Patience, "the doctor's finding", func() error {
+		if out := testnode.Weir(t, "", "doctor", "-b", backup.Addr); !strings.Contains(out.Stdout, "_schemas exists") {
+			return errors.New(out.Stdout)
+		}
+		return nil
+	})
+	run("", linkDR+"--rejoin --topics _schemas --execute --yes")
 
 	// The rejoin has emptied the topic, which the registry's memory can hide. An empty one may be deleted.
 	admin := backup.Admin(t)
@@ -56,8 +86,8 @@ func TestMirrorWithoutSchemasIsReported(t *testing.T) {
 	if res, _ := backup.Admin(t).DeleteTopic(t.Context(), topic); !strings.Contains(res.ErrMessage, "--pause") {
 		t.Fatalf("got %+v", res)
 	}
-	run(false, mirror+"--pause")
-	_, err = backup.Admin(t).DeleteTopic(t.Context(), topic)
+	run("", linkDR+"--pause")
+	_, err := backup.Admin(t).DeleteTopic(t.Context(), topic)
 	must(t, err)
 }
 
