@@ -42,3 +42,15 @@ func TestBrokersThatCannotCheckSchemas(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokersThatHaveLostARequirement(t *testing.T) {
+	c := healthy()
+	c.Requirements.Topics = map[string]bool{"lost": true, "kept": true, "off": false}
+	c.Requirements.noteLosses([]int32{3, 2, 1}, map[int32]map[string]bool{
+		1: {"lost": false, "off": false}, 2: {"lost": true, "kept": true, "off": false}, 3: {"kept": true},
+	})
+	found := Check(c)
+	if len(found) != 1 || found[0].Title != "1 broker lost the requirement of schemas for lost" {
+		t.Errorf("got %+v", found)
+	}
+}
