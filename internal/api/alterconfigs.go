@@ -12,7 +12,9 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/wire"
+	"weir/internal/registry/checker"
 )
 
 // AlterConfigs serves AlterConfigs (33), versions 0–2, and
@@ -30,6 +32,8 @@ type AlterConfigs struct {
 	Leader  func() int32 // the active controller; may be nil
 	// ValidateSecurity checks dynamic values, this broker's or the defaults, against its secured listeners; it may be nil.
 	ValidateSecurity func(values map[string]string, perBroker bool) error
+	// Schemas is nil on controller listeners.
+	Schemas *checker.Checker
 	// OnController is set on controller listeners.
 	OnController bool
 }
@@ -48,8 +52,8 @@ func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 		rest := *req
 		rest.Resources = nil
 		for i, x := range req.Resources {
-			edit := func(map[string]string) (map[string]string, error) { return replaced(x.Configs), nil }
-			if err := h.check(c, committed, configResource{x.ResourceType, x.ResourceName}, edit); err != nil {
+			edit := func(current map[string]string) (map[string]string, error) { return replaced(current, x), nil }
+			if err := h.check(ctx, c, committed, configResource{x.ResourceType, x.ResourceName}, edit); err != nil {
 				own[i] = err
 			} else {
 				rest.Resources = append(rest.Resources, x)
@@ -83,7 +87,7 @@ func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 				own[i] = h.changeLoggers(&x, loggers[x.ResourceName] > 1, req.ValidateOnly)
 				continue
 			}
-			if err := h.checkIncremental(c, committed, &x); err != nil {
+			if err := h.checkIncremental(ctx, c, committed, &x); err != nil {
 				own[i] = err
 			} else {
 				rest.Resources = append(rest.Resources, x)
@@ -126,11 +130,16 @@ func countBrokerResources(r kmsg.Request) int {
 }
 
 // check refuses what this node can tell to be invalid or forbidden.
-func (h *AlterConfigs) check(c *Call, committed func() *image.Image, r configResource, edit configEdit) error {
+func (h *AlterConfigs) check(
+	ctx context.Context, c *Call, committed func() *image.Image, r configResource, edit configEdit,
+) error {
 	if err := h.checkBroker(r.kind, r.name, edit); err != nil {
 		return err
 	}
-	return h.checkProtected(c, committed, r, edit)
+	if err := h.checkProtected(c, committed, r, edit); err != nil {
+		return err
+	}
+	return h.checkRequirement(ctx, c, r, edit)
 }
 
 // checkBroker refuses the configuration of another broker, and what is not valid for
@@ -170,14 +179,19 @@ func (h *AlterConfigs) checkBroker(kind kmsg.ConfigResourceType, name string, af
 	return err
 }
 
-// replaced are the values that AlterConfigs sets; nil when it is not well formed.
-func replaced(configs []kmsg.AlterConfigsRequestResourceConfig) map[string]string {
+// replaced are the values after an AlterConfigs; nil when it is not well formed.
+func replaced(current map[string]string, q kmsg.AlterConfigsRequestResource) map[string]string {
 	values := map[string]string{}
-	for _, kv := range configs {
+	for _, kv := range q.Configs {
 		if _, twice := values[kv.Name]; twice || kv.Value == nil {
 			return nil
 		}
 		values[kv.Name] = *kv.Value
+	}
+	for key, value := range current {
+		if _, isNamed := values[key]; !isNamed && policy.OutlastsReplacement(int8(q.ResourceType), key) {
+			values[key] = value
+		}
 	}
 	return values
 }

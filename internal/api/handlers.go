@@ -153,7 +153,7 @@ func (n *Node) BrokerTable() *Table {
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
 		handlers = append(handlers, &AlterConfigs{
 			Forward: *n.forwardChange(k, n.Controller), NodeID: n.NodeID, Configs: n.Configs, Cores: n.Cores, Loggers: n.Loggers,
-			ValidateSecurity: n.ValidateSecurity, Leader: n.Leader,
+			ValidateSecurity: n.ValidateSecurity, Leader: n.Leader, Schemas: n.Schemas,
 		})
 	}
 	handlers = append(handlers, n.groups()...)
@@ -216,8 +216,9 @@ func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
 // administration is what both kinds of listener serve, of the given controller.
 func (n *Node) administration(c Controller) []Handler {
 	handlers := []Handler{&Forward{API: kmsg.ListPartitionReassignments, Clock: n.Clock, Controller: c}, n.newDeleteTopics(c)}
+	handlers = append(handlers, &createTopics{*n.forwardChange(kmsg.CreateTopics, c), n.Schemas})
 	for _, k := range []kmsg.Key{
-		kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.UpdateFeatures, kmsg.ElectLeaders,
+		kmsg.CreatePartitions, kmsg.UpdateFeatures, kmsg.ElectLeaders,
 		kmsg.AlterPartitionAssignments, kmsg.UnregisterBroker, kmsg.UnregisterController, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter,
 	} {
 		handlers = append(handlers, n.forwardChange(k, c))

@@ -59,7 +59,7 @@ func mirrorEdits(q *kmsg.IncrementalAlterConfigsRequestResource) (edits []mirror
 
 // checkIncremental is check, except that only the controller validates mirrors. One that cannot would store any value.
 func (h *AlterConfigs) checkIncremental(
-	c *Call, committed func() *image.Image, q *kmsg.IncrementalAlterConfigsRequestResource,
+	ctx context.Context, c *Call, committed func() *image.Image, q *kmsg.IncrementalAlterConfigsRequestResource,
 ) error {
 	edits, only := mirrorEdits(q)
 	if len(edits) > 0 && h.Leader != nil {
@@ -71,7 +71,7 @@ func (h *AlterConfigs) checkIncremental(
 		return nil
 	}
 	edit := func(current map[string]string) (map[string]string, error) { return changed(current, q) }
-	return h.check(c, committed, configResource{q.ResourceType, q.ResourceName}, edit)
+	return h.check(ctx, c, committed, configResource{q.ResourceType, q.ResourceName}, edit)
 }
 
 // refuseMirror returns the error with which a transaction may not add a partition of this topic, or nil. Clients retry the one

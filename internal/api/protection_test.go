@@ -63,7 +63,7 @@ func TestOnlyALinkChangesAProtectedMirrorAtTheController(t *testing.T) {
 	for user, want := range map[string]int16{"owner": kerr.PolicyViolation.Code, "broker": 0} {
 		who := acl.Subject{Principal: principal.User(user)}
 		c := &Call{authorizer: r.node.Authorizer, client: &who}
-		err := h.check(c, r.images.Image, configResource{kmsg.ConfigResourceTypeTopic, "t"}, compact)
+		err := h.check(t.Context(), c, r.images.Image, configResource{kmsg.ConfigResourceTypeTopic, "t"}, compact)
 		if code(err) != want {
 			t.Errorf("%s: %v", user, err)
 		}

@@ -47,11 +47,17 @@ func (c *candidate) compare(versions []*Version) ([]string, error) {
 		if err != nil {
 			continue // it would block its own correction; the doctor names it
 		}
-		if reasons := c.compareWith(v, old, Level(direction)); len(reasons) > 0 || !transitive {
+		if reasons := c.compareWith(v, old, Level(direction)); len(reasons) > 0 {
 			return reasons, nil
 		}
+		if !transitive {
+			break
+		}
 	}
-	return nil, nil
+	if c.state.StoresLevel(c.request.Subject) {
+		return nil, nil
+	}
+	return c.findMisreads(versions), nil
 }
 
 func (c *candidate) compareWith(v *Version, old schema.Schema, direction Level) []string {

@@ -104,9 +104,9 @@ func (s *State) Config(subject Subject) Config {
 	return config.inherit(Config{Level: Backward})
 }
 
-// StoresLevel reports whether the topic holds a level for the subjects of the default context.
-func (s *State) StoresLevel() bool {
-	for _, source := range lineage(Subject{}) {
+// StoresLevel reports whether the topic holds a level for a subject or a context, or one that it inherits.
+func (s *State) StoresLevel(subject Subject) bool {
+	for _, source := range lineage(subject) {
 		if stored, _ := s.configs.Get(source.String()); stored.Level != "" {
 			return true
 		}

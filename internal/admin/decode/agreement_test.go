@@ -153,6 +153,12 @@ func makeAvro(t *testing.T, r *rand.Rand) agreement {
 	return a
 }
 
+// isSkippedField is true for the faults that a decoder shows as a message without that field or key.
+func isSkippedField(_ []byte, refusal error) bool {
+	reason := refusal.Error()
+	return strings.HasSuffix(reason, "required, and missing") || strings.HasSuffix(reason, "another type than the field")
+}
+
 func makeProtobuf(t *testing.T, r *rand.Rand) agreement {
 	pick := func(choices ...string) string { return choices[r.IntN(len(choices))] }
 	syntax := pick("proto2", "proto3")
@@ -181,10 +187,7 @@ func makeProtobuf(t *testing.T, r *rand.Rand) agreement {
 	a := newAgreement(t, Protobuf, proto.Parse, text)
 	root := a.check.(*proto.Schema).Descriptor.Messages().Get(0)
 	a.generate = func() []byte { return appendMessage(nil, r, root, 3) }
-	a.isShownAnyway = func(_ []byte, refusal error) bool { // without that field or key
-		reason := refusal.Error()
-		return strings.HasSuffix(reason, "required, and missing") || strings.HasSuffix(reason, "has the wrong type")
-	}
+	a.isShownAnyway = isSkippedField
 	return a
 }
 
@@ -292,9 +295,11 @@ func TestProtobufEncoderWritesTheLibrarysBytes(t *testing.T) {
 
 func TestTheBrokersCheckAgreesOnOddPayloads(t *testing.T) {
 	a := newAgreement(t, Protobuf, proto.Parse, `syntax = "proto3"; message M { map<string, M> m = 1; M next = 2; }`)
+	a.isShownAnyway = isSkippedField
 	for payload, want := range map[string]bool{
 		"\x0a\x05\x0a\x01a\x08\x01": false, // a key, and another of the wrong type
-		"\x13\x12\x01\xff\x14":      true,  // an unknown group with the number of a message
+		"\x13\x12\x01\xff\x14":      false, // a group with the number of a message
+		"\x1b\x12\x01\xff\x1c":      true,  // an unknown group
 	} {
 		if a.compare(t, []byte(payload)) != want {
 			t.Errorf("%q: want %t", payload, want)

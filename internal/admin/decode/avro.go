@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -51,7 +52,7 @@ func compileAvro(main source, references []source) (schema, error) {
 func (avroSchema) format() Format { return Avro }
 
 func (s avroSchema) decode(payload []byte, which selector) ([]byte, error) {
-	t, r := s.root, avroReader{output: newOutput(payload), rest: payload}
+	t, r := s.root, avroReader{output: newOutput(payload), rest: payload, branches: which.branches}
 	if which.framed && t.Kind == avro.Bytes { // Confluent's wire format has them without their length
 		r.writeBytes(t, payload)
 		return r.json, r.err
@@ -70,6 +71,9 @@ type avroReader struct {
 	output
 	rest []byte
 	err  error
+
+	branches *[]avro.Branch // nil unless they are wanted
+	path     []avro.Step    // is kept only for them
 }
 
 var errTruncated = errors.New("the data ends inside a value, or the schema does not fit")
@@ -150,9 +154,7 @@ func (r *avroReader) readValue(t *avro.Type, depth int) {
 			r.json = AppendString(r.json, t.Symbols[i])
 		}
 	case avro.Union:
-		if i, ok := r.readIndex("union branch", len(t.Branches)); ok {
-			r.readValue(t.Branches[i], depth)
-		}
+		r.readUnion(t, depth)
 	case avro.Array:
 		r.readBlocks(t, '[', ']', depth)
 	case avro.Map:
@@ -161,13 +163,39 @@ func (r *avroReader) readValue(t *avro.Type, depth int) {
 		r.json = append(r.json, '{')
 		for i := 0; i < len(t.Fields) && r.err == nil; i++ {
 			r.json = appendName(r.json, t.Fields[i].Name)
-			r.readValue(t.Fields[i].Type, depth+1)
+			r.readMember(avro.Step{Name: t.Fields[i].Name}, t.Fields[i].Type, depth+1)
 		}
 		r.json = append(r.json, '}')
 	}
 }
 
+func (r *avroReader) readUnion(t *avro.Type, depth int) {
+	i, ok := r.readIndex("union branch", len(t.Branches))
+	if !ok {
+		return
+	}
+	start, branch := len(r.json), t.Branches[i]
+	r.readValue(branch, depth)
+	if r.branches != nil && r.err == nil && branch.Kind != avro.Null {
+		*r.branches = append(*r.branches, avro.Branch{Path: slices.Clone(r.path), Value: r.json[start:], Type: branch})
+	}
+}
+
+func (r *avroReader) readMember(step avro.Step, t *avro.Type, depth int) {
+	if r.branches == nil {
+		r.readValue(t, depth)
+		return
+	}
+	r.path = append(r.path, step)
+	r.readValue(t, depth)
+	r.path = r.path[:len(r.path)-1]
+}
+
 func (r *avroReader) readBlocks(t *avro.Type, opening, closing byte, depth int) {
+	var step avro.Step
+	if t.Kind == avro.Array {
+		step = avro.Step{IsIndex: true, Index: -1}
+	}
 	r.json = append(r.json, opening)
 	for count := r.readLong(); count != 0 && r.err == nil; count = r.readLong() {
 		var size int64
@@ -178,11 +206,13 @@ func (r *avroReader) readBlocks(t *avro.Type, opening, closing byte, depth int) 
 		before := len(r.rest)
 		for ; count > 0 && r.err == nil; count-- {
 			if t.Kind == avro.Map {
-				r.json = appendName(r.json, string(r.take(r.readLong())))
+				step.Name = string(r.take(r.readLong()))
+				r.json = appendName(r.json, step.Name)
 			} else {
+				step.Index++
 				r.json = jsonappend.Comma(r.json)
 			}
-			r.readValue(t.Items, depth+1)
+			r.readMember(step, t.Items, depth+1)
 		}
 		if sized && size != int64(before-len(r.rest)) {
 			r.fail(errors.New("a block does not have the size that it states, so the schema does not fit"))

@@ -30,7 +30,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/twmb/franz-go/pkg/sr"
+	"weir/internal/registry/avro"
 
 	"weir/internal/admin/schemas"
 	"weir/internal/protocol/batch"
@@ -83,6 +85,8 @@ type Decoder struct {
 	discovered bool      // the user has not named the registry, so data that only seems to have a schema id must stay readable
 	keepsLines bool      // see KeepingLines
 	key, value part
+
+	notesBranches bool // see WithBranches
 }
 
 // part says how to decode keys, or values.
@@ -95,6 +99,13 @@ type part struct {
 // WithFormats returns a decoder that takes keys and values to have these formats. It shares d's schemas.
 func (d *Decoder) WithFormats(key, value Format) *Decoder {
 	return &Decoder{registry: d.registry, discovered: d.discovered, key: part{format: key}, value: part{format: value}}
+}
+
+// WithBranches returns a decoder that fills Value.Branches, for a caller who encodes an edited copy.
+func (d *Decoder) WithBranches() *Decoder {
+	noting := *d
+	noting.notesBranches = true
+	return &noting
 }
 
 // KeepingLines returns a decoder that takes JSON on one line for text. That spares a caller who prints it unchanged
@@ -201,12 +212,19 @@ func (d *Decoder) detect(ctx context.Context, data, idHeader []byte) Value {
 		return result("", f.id.String(), data, nil, err)
 	}
 	var warning error
-	text, err := decodeFramed(s, f, selector{warn: func(err error) { warning = err }})
+	which := selector{warn: func(err error) { warning = err }}
+	if d.notesBranches {
+		which.branches = new([]avro.Branch)
+	}
+	text, err := decodeFramed(s, f, which)
 	if err != nil && d.discovered && !f.inHeader && len(data) == 8 {
 		return guess(data)
 	}
 	v := result(s.format(), f.id.String(), data, text, err)
 	v.Warning = warning
+	if d.notesBranches && err == nil {
+		v.Branches = *which.branches
+	}
 	return v
 }
 

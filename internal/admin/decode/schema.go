@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/internal/admin/schemas"
+	"weir/internal/registry/avro"
 )
 
 // Limits of one schema file together with all that it refers to.
@@ -37,6 +38,8 @@ type selector struct {
 	idIgnored bool // the schema is a file, and not the text that the indexes count in
 	// warn, when set, is called if the result may be another message than the writer meant.
 	warn func(error)
+	// branches, when set, gets the branches of Avro's unions.
+	branches *[]avro.Branch
 }
 
 // source is the text of a schema, and the name under which others refer to it.
@@ -105,19 +108,37 @@ func loadFiles(paths []string) (schema, error) {
 		return nil, errTooManyReferences
 	}
 	var sources []source
+	var formats []Format
 	size := 0
 	for _, path := range paths {
-		text, err := schemas.ReadFile(path)
+		text, format, err := readFile(path)
 		if err != nil {
 			return nil, err
 		}
+		formats = append(formats, format)
 		if size += len(text); size > maxSchemaBytes {
 			return nil, errSchemaTooLarge
 		}
 		sources = append(sources, source{filepath.ToSlash(path), text})
 	}
-	guessed, _ := schemas.GuessType(sources[0].name, sources[0].text)
-	return compile(formatOf(guessed), sources[0], sources[1:])
+	return compile(formats[0], sources[0], sources[1:])
+}
+
+// readFile returns the schema that a file holds, also within a request to a registry.
+func readFile(path string) (string, Format, error) {
+	text, err := schemas.ReadFile(path)
+	if err != nil {
+		return "", "", err
+	}
+	inner, isWrapped, err := schemas.Unwrap(text)
+	if err != nil {
+		return "", "", fmt.Errorf("%s: %w", path, err)
+	}
+	if isWrapped {
+		return inner.Schema, formatOf(inner.Type), nil
+	}
+	guessed, _ := schemas.GuessType(path, text)
+	return text, formatOf(guessed), nil
 }
 
 func formatOf(t sr.SchemaType) Format {

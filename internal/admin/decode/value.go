@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/base/jsonappend"
+	"weir/internal/registry/avro"
 )
 
 // Value is a decoded key or value.
@@ -23,6 +24,8 @@ type Value struct {
 	Err    error  // why it could not be decoded; Format is then Text or Binary
 	// Warning says why Text may not be what the writer meant.
 	Warning error
+	// Branches are those of Avro's unions, which Text does not show. See Decoder.WithBranches.
+	Branches []avro.Branch
 }
 
 // IsJSON reports whether Text is JSON.

@@ -13,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"weir/internal/base/clock"
 	"weir/internal/registry/anyformat"
+	"weir/internal/registry/avro"
 	"weir/internal/registry/proto"
 	"weir/internal/registry/schema"
 )
@@ -38,6 +40,7 @@ type Encoder struct {
 	format   sr.SchemaType
 	schema   schema.Schema
 	hasRules bool
+	former   []avro.Branch // of the value that is being edited
 }
 
 // NewEncoder fetches and parses a schema.
@@ -63,7 +66,7 @@ func NewEncoder(ctx context.Context, registry *sr.Client, c Choice) (*Encoder, e
 		return nil, fmt.Errorf("version %d of %s: %w", found.Version, c.Subject, err)
 	}
 	c.Version = found.Version
-	return &Encoder{c, found.ID, found.Type, parsed, found.SchemaRuleSet != nil}, nil
+	return &Encoder{c, found.ID, found.Type, parsed, found.SchemaRuleSet != nil, nil}, nil
 }
 
 // Parse parses a schema whose references are resolved.
@@ -92,9 +95,26 @@ func (e *Encoder) CanKeep(data []byte) bool {
 	return e.choice.Message == "" && len(data) >= 5 && slices.Equal(data[:5], e.prefix())
 }
 
+// WithBranches returns an encoder for an edited copy of a value that had these branches in its unions.
+func (e *Encoder) WithBranches(former []avro.Branch) *Encoder {
+	edited := *e
+	edited.former = former
+	return &edited
+}
+
+func (e *Encoder) encodePayload(value []byte) ([]byte, error) {
+	switch s := e.schema.(type) {
+	case avro.Editor:
+		return s.EncodeEdited(value, e.former)
+	case schema.TimedEncoder:
+		return s.EncodeTimed(value, clock.System{})
+	}
+	return e.schema.Encode(value, e.choice.Message)
+}
+
 // Encode returns the schema's id followed by the encoded value.
 func (e *Encoder) Encode(value []byte) ([]byte, error) {
-	payload, err := e.schema.Encode(value, e.choice.Message)
+	payload, err := e.encodePayload(value)
 	switch {
 	case err == nil:
 		return append(e.prefix(), payload...), nil

@@ -52,7 +52,13 @@ func parseSchema(r *web.Request) (s sr.Schema, err error) {
 		}
 		s.References = append(s.References, reference)
 	}
-	s.Type, err = chooseType(r.Value("type"), s.Schema)
+	isWrapped, err := schemas.Complete(&s)
+	if err != nil {
+		return s, explainInvalid(s.Schema, err)
+	}
+	if !isWrapped || r.Value("type") != "" {
+		s.Type, err = chooseType(r.Value("type"), s.Schema)
+	}
 	return s, err
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 )
 
@@ -160,6 +161,9 @@ func (c *Core) replaceAll(s Step, res image.Resource, configs []kmsg.AlterConfig
 	slices.SortFunc(ops, func(a, b configOp) int { return strings.Compare(a.key, b.key) })
 	var dropped []string
 	for key, value := range s.Image.Configs(res.Type, res.Name) {
+		if policy.OutlastsReplacement(res.Type, key) {
+			continue
+		}
 		// Clients cannot read this value to send it back, and without it the rehearsal of a restore would change the store.
 		if !named[key] && key != config.KeyAdoptedExport && !isBuiltInMinimum(key, value) {
 			dropped = append(dropped, key)

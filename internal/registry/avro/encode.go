@@ -31,7 +31,16 @@ var (
 
 // Encode fills in defaults. It takes what weir consume prints, and Avro's own JSON encoding, which it knows by a
 // wrapper such as {"string":"a"} around the value of a union. It refuses a value that means something else in each.
-func (s *parsed) Encode(value []byte, _ string) ([]byte, error) {
+func (s *parsed) Encode(value []byte, _ string) ([]byte, error) { return s.EncodeEdited(value, nil) }
+
+// Editor is an Avro schema.
+type Editor interface {
+	// EncodeEdited is Encode for an edited copy. Each value of a union keeps its former branch if it still fits.
+	EncodeEdited(value []byte, former []Branch) ([]byte, error)
+}
+
+// EncodeEdited implements Editor.
+func (s *parsed) EncodeEdited(value []byte, former []Branch) ([]byte, error) {
 	if err := schema.CheckJSON(value); err != nil {
 		return nil, err
 	}
@@ -39,7 +48,7 @@ func (s *parsed) Encode(value []byte, _ string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := encodeEitherForm(s.root, n)
+	out, err := encodeEitherForm(s.root, n, indexFormerBranches(former))
 	if err == nil && s.root.Kind == Bytes { // Confluent's wire format has them without their length
 		_, length := binary.Varint(out)
 		return out[length:], nil
@@ -47,9 +56,9 @@ func (s *parsed) Encode(value []byte, _ string) ([]byte, error) {
 	return out, err
 }
 
-func encodeEitherForm(t *Type, n node) ([]byte, error) {
-	plain := encoder{stepsLeft: schema.MaxSteps + stepsPerByte*len(n.raw)}
-	wrapped := encoder{stepsLeft: plain.stepsLeft, takesWrappers: true}
+func encodeEitherForm(t *Type, n node, former formerBranches) ([]byte, error) {
+	plain := encoder{stepsLeft: schema.MaxSteps + stepsPerByte*len(n.raw), former: former}
+	wrapped := encoder{stepsLeft: plain.stepsLeft, takesWrappers: true, former: former}
 	plainErr := plain.encode(t, n, 0)
 	if plainErr != nil || plain.sawWrapper {
 		err := wrapped.encode(t, n, 0)
@@ -76,6 +85,8 @@ type encoder struct {
 	sawWrapper    bool // even if it did not fit
 	inWrapper     bool
 	inDefault     bool // defaults spell bytes in Latin-1, whatever their logical type
+	former        formerBranches
+	path          []Step
 	findings
 }
 
@@ -204,6 +215,13 @@ func (e *encoder) encodeUnion(t *Type, n node, depth int) error {
 		}
 		wrapperErr = err
 	}
+	if former := e.former.find(t, e.path, n); former >= 0 && !e.inDefault {
+		isDone := try(former, n)
+		if isDone {
+			e.usedPlainUnion = true
+			return err
+		}
+	}
 	for pass := range 4 {
 		for i, branch := range t.Branches {
 			// A default belongs to the first branch that fits.
@@ -261,7 +279,7 @@ func (e *encoder) encodeRecord(t *Type, n node, depth int) error {
 	for position, f := range t.Fields {
 		var err error
 		if i, ok := given[position]; ok {
-			err = e.encode(f.Type, n.items[i], depth)
+			err = e.encodeMember(Step{Name: f.Name}, f.Type, n.items[i], depth)
 		} else {
 			err = e.encodeDefault(f, depth)
 		}
@@ -270,6 +288,13 @@ func (e *encoder) encodeRecord(t *Type, n node, depth int) error {
 		}
 	}
 	return nil
+}
+
+func (e *encoder) encodeMember(step Step, t *Type, n node, depth int) error {
+	e.path = append(e.path, step)
+	err := e.encode(t, n, depth)
+	e.path = e.path[:len(e.path)-1]
+	return err
 }
 
 func (e *encoder) encodeDefault(f Field, depth int) error {
@@ -296,10 +321,12 @@ func (e *encoder) encodeItems(t *Type, n node, depth int) error {
 		e.writeLength(len(n.items))
 	}
 	for i, item := range n.items {
+		step := Step{IsIndex: true, Index: i}
 		if t.Kind == Map {
 			e.writeString(item.key)
+			step = Step{Name: item.key}
 		}
-		if err := e.encode(t.Items, item, depth); err != nil {
+		if err := e.encodeMember(step, t.Items, item, depth); err != nil {
 			return schema.InField("["+cmp.Or(item.key, strconv.Itoa(i))+"]", err)
 		}
 	}

@@ -51,7 +51,7 @@ func (c *cache) load(state *registry.State, v *registry.Version) *require.Schema
 	}
 	source, err := state.Source(v)
 	if err != nil { // an import may yet bring the reference, so this is not kept
-		return &require.Schema{Names: v.TypeNames(nil)}
+		return newUnparsed(v, err)
 	}
 	parse := sync.OnceValue(func() *require.Schema { return c.parse(v, source) })
 	e = &entry{bytes: entryBytes + len(source.Text), parse: parse}
@@ -87,17 +87,23 @@ func (c *cache) parse(v *registry.Version, source schema.Source) *require.Schema
 	if err != nil {
 		c.logger.Warn("cannot parse a stored schema, so only the id of its records is checked",
 			"subject", v.Subject.String(), "version", v.Number, "err", err)
-		return &require.Schema{Names: v.TypeNames(nil)}
+		return newUnparsed(v, err)
 	}
 	s := &require.Schema{Names: v.TypeNames(parsed), Validate: parsed.Validate}
+	s.CheckVerifiable = func() error { return v.CheckVerifiable(parsed, nil) }
 	switch {
 	case v.DisguisesPayload():
 		s.Validate = nil
 	case v.Format() == schema.JSON:
 		s.Validate = func(p schema.Payload) error { return validateJSON(parsed, p) }
-		s.MemoryFor = estimateJSONMemory
+		s.MemoryFor = func(data []byte) int { return estimateJSONMemory(parsed, data) }
 	}
 	return s
+}
+
+func newUnparsed(v *registry.Version, cause error) *require.Schema {
+	refuse := func() error { return v.CheckVerifiable(nil, cause) }
+	return &require.Schema{Names: v.TypeNames(nil), CheckVerifiable: refuse}
 }
 
 func validateJSON(s schema.Schema, p schema.Payload) error {
@@ -107,9 +113,9 @@ func validateJSON(s schema.Schema, p schema.Payload) error {
 	return s.Validate(p)
 }
 
-func estimateJSONMemory(data []byte) int {
+func estimateJSONMemory(s schema.Schema, data []byte) int {
 	if len(data) > maxJSON { // it is refused unread
 		return 0
 	}
-	return jsonschema.EstimateMemory(data)
+	return jsonschema.EstimateMemory(data) + jsonschema.EstimateBacktracking(s, data)
 }

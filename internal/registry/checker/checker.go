@@ -97,7 +97,9 @@ func (c *Checker) Begin(rule require.Rule, confirmed *registry.State) *require.I
 		c.markNeeded()
 		state = &c.nothing
 	}
-	return require.Begin(rule, state, confirmed != nil, c.load)
+	in := require.Begin(rule, state, confirmed != nil, c.load)
+	in.SetClock(c.o.Clock)
+	return in
 }
 
 // Confirm returns a state with all that was registered before the call.

@@ -29,11 +29,13 @@ type evaluator struct {
 	*budget
 	document
 	checksFormats bool
+	// matcher is nil for the values in schemas. Their matches count as steps, so that comparisons always agree.
+	matcher *matcher
 
 	nesting   int
 	marks     int   // the length of all evaluated lists in use
 	fault     fault // of the last invalid verdict
-	unchecked fault // of the last unsure verdict
+	unchecked fault // of the last unsure verdict, unless a format caused it
 	scratch   []byte
 }
 
@@ -262,7 +264,7 @@ func (e *evaluator) checkString(n *node, v int) verdict {
 	switch {
 	case result == invalid || n.Format == nil:
 	case !e.checksFormats:
-		return e.skip("format", n, v)
+		return unsure
 	case n.Format.Validate(text) != nil:
 		return e.refuse("format", n, v)
 	}
@@ -275,14 +277,18 @@ func (e *evaluator) readString(v int) string {
 }
 
 func (e *evaluator) match(p *pattern, text string, n *node, v int) verdict {
-	if p.compiled == nil {
-		return e.skip("pattern", n, v)
+	result := unsure
+	switch {
+	case e.matcher != nil:
+		result = e.matcher.match(p, text)
+	case p.compiled != nil:
+		e.pay(patternWeight * p.cost(text))
+		result = judgeMatch(!e.isSpent() && p.MatchString(text))
 	}
-	e.pay(patternWeight * p.cost(text))
-	if !e.isSpent() && p.matchPaced(text, e.pacer) {
-		return valid
+	if result == unsure {
+		e.unchecked = fault{keyword: "pattern", node: n, value: v, pattern: p}
 	}
-	return invalid
+	return result
 }
 
 func (e *evaluator) checkArray(n *node, v int, seen evaluated) verdict {
@@ -405,7 +411,6 @@ func (e *evaluator) checkProperty(n *node, member int) (result, applied verdict)
 		result, applied = min(result, e.checkMember(declared, member)), valid
 	}
 	for i := 0; i < len(n.patterns) && result != invalid && !e.isSpent(); i++ {
-		e.pay(1)
 		matches := e.match(n.patterns[i].pattern, name, n, member)
 		if matches != invalid {
 			result = min(result, max(matches.negate(), e.checkMember(n.patterns[i].value, member)))

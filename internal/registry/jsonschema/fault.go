@@ -15,8 +15,9 @@ type fault struct {
 	keyword string
 	node    *node
 	value   int
-	missing string // the property that dependentRequired asks for
-	depth   int    // of the value, below the one that is being checked
+	missing string   // the property that dependentRequired asks for
+	pattern *pattern // the one that has left a verdict unsure
+	depth   int      // of the value, below the one that is being checked
 }
 
 // explain shows names that the schema does not declare only if it may reveal the record's content.
@@ -98,13 +99,13 @@ func (d *document) findMissing(v int, names []string) string {
 
 // describeUnchecked says why a verdict is unsure.
 func describeUnchecked(f fault) string {
-	if f.keyword != "pattern" {
+	switch {
+	case f.pattern == nil:
 		return "$dynamicRef and $recursiveRef are not supported"
+	case f.pattern.isRunnable():
+		return fmt.Sprintf("the pattern %q takes too long or too much memory", clip(f.pattern.text))
 	}
-	if p, ok := f.node.Pattern.(*pattern); ok && p.compiled == nil {
-		return fmt.Sprintf("the syntax of the pattern %q is not supported", clip(p.text))
-	}
-	return "the syntax of a pattern in patternProperties is not supported"
+	return fmt.Sprintf("the syntax of the pattern %q is not supported", clip(f.pattern.text))
 }
 
 func joinValues(values map[string]any) string { return clip(strings.Join(sortedKeys(values), ", ")) }

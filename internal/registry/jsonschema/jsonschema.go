@@ -1,5 +1,5 @@
 // Package jsonschema parses and compares JSON Schemas of the drafts 4 to 2020-12, and validates records against them.
-// A schema without $schema is read as draft 7.
+// A schema without $schema is read as draft 7, unless it has keywords of 2020-12.
 //
 // A reader is compatible with a writer if it accepts every value that the writer accepts. The comparison searches for a
 // proof of that, so it can refuse a harmless change but does not pass a harmful one.
@@ -25,8 +25,7 @@ import (
 // parsed does not change after Parse.
 type parsed struct {
 	text, normalized string
-	root             *node
-	allowance        allowance
+	graph
 }
 
 // Parse is the schema.Parser of JSON Schema.
@@ -50,18 +49,18 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	compiled, err := compile(document, source.References, nil)
+	compiled, err := compileByDraft(document, source)
 	if err != nil {
 		compiled, err = compileRepaired(source)
 	}
 	if err != nil {
 		return nil, err
 	}
-	root, steps, err := buildGraph(compiled)
+	g, err := buildGraph(compiled)
 	if err != nil {
 		return nil, err
 	}
-	return &parsed{text: text, normalized: normalized, root: root, allowance: steps}, nil
+	return &parsed{text: text, normalized: normalized, graph: g}, nil
 }
 
 // Text returns the schema without white space.
@@ -97,8 +96,11 @@ func (p *parsed) compare(writer schema.Schema, rules rules) []schema.Reason {
 }
 
 // Encode validates a value and returns it without white space.
-func (p *parsed) Encode(value []byte, _ string) ([]byte, error) {
-	if err := p.validateInput(value); err != nil {
+func (p *parsed) Encode(value []byte, _ string) ([]byte, error) { return p.EncodeTimed(value, nil) }
+
+// EncodeTimed implements schema.TimedEncoder.
+func (p *parsed) EncodeTimed(value []byte, clock schema.Clock) ([]byte, error) {
+	if err := p.validateInput(value, clock); err != nil {
 		return nil, err
 	}
 	var out bytes.Buffer

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/base/clock"
 	"weir/internal/registry/schema"
 )
 
@@ -124,7 +125,7 @@ func TestReferences(t *testing.T) {
 
 func TestEncode(t *testing.T) {
 	s := mustParse(t, `{`+closed+`properties:{n:{type:integer},e:{enum:[1,{$ref:a}]},u:{uniqueItems:true},
-		p:{pattern:"^\\u00e9"},look:{pattern:"(?=a)"},d:{format:date}}}`, "a", `{}`)
+		p:{pattern:"^\\u00e9"},look:{pattern:"(?=a)"},other:{pattern:"a++"},d:{format:date}}}`, "a", `{}`)
 	for value, want := range map[string]string{
 		`{ n: 9007199254740993, e: 1.0, p: "é" }`: `{"n":9007199254740993,"e":1.0,"p":"é"}`,
 		`{e:{$ref:a}}`:  `{"e":{"$ref":"a"}}`,
@@ -134,12 +135,14 @@ func TestEncode(t *testing.T) {
 		`{p:e}`:         "at '/p'",
 		`{d:today}`:     "at '/d'",
 		`{x:1}`:         "at '/x': the schema allows no value here",
-		`{look:a}`:      "cannot validate",
+		`{look:a}`:      `{"look":"a"}`,
+		`{look:b}`:      "at '/look'",
+		`{other:a}`:     "cannot validate",
 		`{n:1e9999999}`: "limit exceeded",
 		`{n:x,n:1}`:     "an object has the same key twice",
 		`{} 1`:          "invalid JSON",
 	} {
-		got, err := s.Encode([]byte(quote(value)), "")
+		got, err := s.(schema.TimedEncoder).EncodeTimed([]byte(quote(value)), clock.System{})
 		if err != nil {
 			got = []byte(err.Error())
 		}

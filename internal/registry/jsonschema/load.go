@@ -36,8 +36,8 @@ type loader struct {
 	targets         map[[2]string]bool
 }
 
-// compile changes document.
-func compile(document any, references []schema.Reference, repairer *repairer) (*lib.Schema, error) {
+// compile changes document. The draft is for documents without $schema.
+func compile(document any, references []schema.Reference, draft *lib.Draft, repairer *repairer) (*lib.Schema, error) {
 	l := &loader{
 		references: references,
 		indexes:    map[string]int{},
@@ -56,7 +56,7 @@ func compile(document any, references []schema.Reference, repairer *repairer) (*
 		return nil, err
 	}
 	c := lib.NewCompiler()
-	c.DefaultDraft(lib.Draft7)
+	c.DefaultDraft(draft)
 	c.UseLoader(l)
 	c.UseRegexpEngine(func(text string) (lib.Regexp, error) { return &pattern{text: text}, nil })
 	if err := c.AddResource(rootURL, document); err != nil {

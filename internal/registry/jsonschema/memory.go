@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"github.com/zeebo/xxh3"
+
+	"weir/internal/registry/schema"
 )
 
 const (
@@ -20,6 +22,16 @@ const (
 // EstimateMemory returns the most bytes that the validation of a record holds at one time.
 func EstimateMemory(data []byte) int {
 	return textCopies*len(data) + bytesPerToken*estimateTokens(data) + 2*spareBytes
+}
+
+// EstimateBacktracking returns the bytes that the patterns of a schema may hold besides: a string's characters as
+// numbers, and the stack of the positions to return to.
+func EstimateBacktracking(s schema.Schema, data []byte) int {
+	const bytesPerRune, bytesPerSlot, slotsPerRune = 4, 8, 32
+	if p, ok := s.(*parsed); !ok || len(p.doubtful) == 0 {
+		return 0
+	}
+	return bytesPerRune*len(data) + bytesPerSlot*min(slotsPerRune*len(data), maxBacktrackSlots)
 }
 
 // estimateTokens returns at least the number of tokens that a document keeps of the text.

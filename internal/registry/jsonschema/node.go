@@ -95,30 +95,42 @@ type builder struct {
 	patterns []*pattern
 }
 
-func buildGraph(compiled *lib.Schema) (root *node, steps allowance, _ error) {
+// graph is the subschemas of a schema.
+type graph struct {
+	root      *node
+	allowance allowance
+	doubtful  []fault // the dynamic references, and the patterns that Go cannot run
+}
+
+func buildGraph(compiled *lib.Schema) (g graph, _ error) {
 	b := builder{budget: schema.MaxSteps, nodes: map[*lib.Schema]*node{}}
-	root = b.convert(compiled)
+	g.root = b.convert(compiled)
 	known := map[string]*pattern{}
 	for _, p := range b.patterns {
 		if first := known[p.text]; first != nil {
 			*p = *first
 		} else if err := p.compile(&b.budget); err != nil {
-			return nil, steps, err
+			return g, err
+		} else if p.compiled == nil {
+			g.doubtful = append(g.doubtful, fault{pattern: p})
 		}
 		known[p.text] = p
 	}
 	finished := map[*node]bool{}
 	for _, n := range b.order {
 		if err := checkLoops(n, finished); err != nil {
-			return nil, steps, err
+			return g, err
 		}
 		b.restateUnevaluated(n)
-		steps.add(n)
+		g.allowance.add(n)
+		if n.isDynamic() {
+			g.doubtful = append(g.doubtful, fault{node: n})
+		}
 	}
 	if b.budget < 0 {
-		return nil, steps, errTooLarge
+		return g, errTooLarge
 	}
-	return root, steps, nil
+	return g, nil
 }
 
 // checkLoops refuses a schema that applies itself to the same value again. The specification gives it no meaning.

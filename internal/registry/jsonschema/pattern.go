@@ -7,18 +7,19 @@ import (
 	"regexp/syntax"
 	"strings"
 
-	"weir/internal/base/pace"
 	"weir/internal/registry/schema"
 )
 
 const maxPatternBytes = 8192
 
-// pattern is a regular expression in JavaScript's syntax. One that Go cannot run, such as a lookahead, can still be
-// registered, and is compared by its text.
+// pattern is a regular expression in JavaScript's syntax. One that Go cannot run, such as a lookahead, is compared by
+// its text, and records are matched against it by backtracking.
 type pattern struct {
 	text     string
 	compiled *regexp.Regexp // nil if Go cannot run it
 	size     int            // in instructions, roughly
+
+	getBacktracker func() *backtracker // is set if Go cannot run it
 }
 
 func (p *pattern) String() string { return p.text }
@@ -26,28 +27,8 @@ func (p *pattern) String() string { return p.text }
 // MatchString reports whether s is known to match.
 func (p *pattern) MatchString(s string) bool { return p.compiled != nil && p.compiled.MatchString(s) }
 
-// longMatch is the cost from which a match pauses. Below it, the library has faster methods for a whole string.
-const longMatch = 4096
-
-// matchPaced is MatchString for a pattern that Go can run.
-func (p *pattern) matchPaced(s string, pacer *pace.Pacer) bool {
-	if p.cost(s) < longMatch {
-		return p.compiled.MatchString(s)
-	}
-	return p.compiled.MatchReader(pacedText{strings.NewReader(s), pacer, 1 + p.size/64})
-}
-
-// pacedText counts steps for each character that a pattern reads.
-type pacedText struct {
-	text  *strings.Reader
-	pacer *pace.Pacer
-	steps int
-}
-
-func (t pacedText) ReadRune() (r rune, size int, err error) {
-	t.pacer.Spend(t.steps)
-	return t.text.ReadRune()
-}
+// isRunnable reports whether records can be matched against it.
+func (p *pattern) isRunnable() bool { return p.compiled != nil || p.getBacktracker() != nil }
 
 // cost returns the most steps that matching s can take.
 func (p *pattern) cost(s string) int { return 1 + p.size*len(s)/64 }
@@ -70,6 +51,7 @@ func (p *pattern) compile(steps *budget) error {
 		if bad.Code == syntax.ErrMissingParen || bad.Code == syntax.ErrUnexpectedParen || bad.Code == syntax.ErrTrailingBackslash {
 			return fmt.Errorf("invalid pattern %q: %s", clip(p.text), bad.Code)
 		}
+		p.getBacktracker = deferBacktracker(p.text)
 		return nil // JavaScript allows some of what causes each other error
 	}
 	p.size = programSize(tree)

@@ -125,7 +125,8 @@ func TestCompatibleReadersAcceptTheWritersData(t *testing.T) {
 		var valid [][]bool
 		for i := range 10 {
 			g.modern = i > 2
-			text := g.expand(fmt.Sprintf("{%s<W>,<W>,<W>}", map[bool]string{true: draft2020}[g.modern]), seed, 1+int(seed%5))
+			draft := map[bool]string{false: `$schema:"http://json-schema.org/draft-07/schema#",`, true: draft2020}
+			text := g.expand(fmt.Sprintf("{%s<W>,<W>,<W>}", draft[g.modern]), seed, 1+int(seed%5))
 			family, valid = append(family, mustParse(t, text).(*parsed)), append(valid, verdicts(t, text, values))
 			for k, v := range values[:30] {
 				if _, err := family[i].Encode([]byte(canonical(v)), ""); (err == nil) != valid[i][k] {

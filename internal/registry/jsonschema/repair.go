@@ -54,7 +54,7 @@ func compileRepaired(source schema.Source) (*lib.Schema, error) {
 			r.collectTargets(referenced)
 		}
 	}
-	compiled, err := compile(document, source.References, r)
+	compiled, err := compile(document, source.References, lib.Draft7, r)
 	if r.budget < 0 {
 		return nil, errTooLarge
 	}

@@ -67,32 +67,47 @@ func (a allowance) budgetFor(bytes int) budget {
 	return budget(spareSteps + a.fixed + bytes*min(minStepsPerByte+2*a.widestChoice, maxStepsPerByte))
 }
 
-// Validate lets pass what it cannot decide. That includes format, which most serializers do not check.
+// Validate ignores format, which most serializers do not check.
 func (p *parsed) Validate(payload schema.Payload) error {
 	d, err := parseRecord(payload.Data, payload.Pacer)
 	if err != nil {
 		return err
 	}
-	return p.checkDocument(d, false)
+	return p.checkDocument(d, payload.Overtime, false)
+}
+
+// CheckDecidable implements schema.PartialValidator.
+func (p *parsed) CheckDecidable() error {
+	for _, f := range p.doubtful {
+		if f.pattern == nil || !f.pattern.isRunnable() {
+			return errors.New(describeUnchecked(f))
+		}
+	}
+	return nil
 }
 
 // validateInput checks its user's own input.
-func (p *parsed) validateInput(data []byte) error {
+func (p *parsed) validateInput(data []byte, clock schema.Clock) error {
 	d, err := parseDocument(data)
 	if err != nil {
 		return err
 	}
-	return p.checkDocument(d, true)
+	return p.checkDocument(d, &schema.Overtime{Clock: clock}, true)
 }
 
 // checkDocument is stricter with its user's own input: it refuses what it cannot decide, and may quote names from it.
-func (p *parsed) checkDocument(d document, own bool) error {
+func (p *parsed) checkDocument(d document, overtime *schema.Overtime, own bool) error {
 	steps := p.allowance.budgetFor(len(d.text))
 	if own { // only its user waits
 		steps += schema.MaxSteps
 	}
 	d.hashBeyond = p.allowance.longestListed + spareBytes/2
+	if overtime == nil {
+		overtime = new(schema.Overtime)
+	}
+	overtime.Earn(len(d.text))
 	e := evaluator{budget: &steps, document: d, checksFormats: own}
+	e.matcher = &matcher{steps: steps, overtime: overtime, pacer: d.pacer}
 	switch result := e.check(p.root, 0, nil); {
 	case steps < 0:
 		return errTooManySteps
@@ -100,6 +115,8 @@ func (p *parsed) checkDocument(d document, own bool) error {
 		return e.explain(e.fault, own)
 	case result == unsure && own:
 		return errors.New("cannot validate the value: " + describeUnchecked(e.unchecked))
+	case result == unsure && e.unchecked.node != nil:
+		return schema.ErrUndecided
 	}
 	return nil
 }

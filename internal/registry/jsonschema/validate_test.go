@@ -7,12 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/base/clock"
 	"weir/internal/registry/schema"
 )
 
 func validate(s schema.Schema, data string) error {
-	return s.Validate(schema.Payload{Data: []byte(data)})
+	return s.Validate(schema.Payload{Data: []byte(data), Overtime: &schema.Overtime{Clock: clock.System{}}})
 }
+
+func isRefusal(err error) bool { return err != nil && !errors.Is(err, schema.ErrUndecided) }
 
 // Each value that is refused has the word "secret", or the number 77, where an error might quote it.
 func TestValidateNamesTheFaultWithoutContent(t *testing.T) {
@@ -53,7 +56,7 @@ func TestValidateNamesTheFaultWithoutContent(t *testing.T) {
 }
 
 func TestValidateRefusesOnlyWhatIsCertainlyInvalid(t *testing.T) {
-	const look = `{pattern:"(?=a)"}`
+	const look = `{pattern:"a++"}` // no engine runs it
 	for _, c := range []struct{ schema, passes, fails string }{
 		{`{type:string,format:date}`, `today`, `1`},
 		{`{items:{maxProperties:2,properties:{b:{type:array}}}}`, `[{a:dog,b:[],a:dog},{}]`, `[{a:dog,a:dog,b:1}]`},
@@ -61,7 +64,7 @@ func TestValidateRefusesOnlyWhatIsCertainlyInvalid(t *testing.T) {
 		{`{not:` + look + `}`, `b`, `1`},
 		{`{if:` + look + `,then:{maxLength:1},else:{maxLength:2}}`, `bb`, `bbb`},
 		{`{contains:` + look + `}`, `[b]`, `[]`},
-		{`{patternProperties:{"(?=a)":{type:string}},additionalProperties:{type:integer},required:[b]}`, `{b:1}`, `{}`},
+		{`{patternProperties:{"a++":{type:string}},additionalProperties:{type:integer},required:[b]}`, `{b:1}`, `{}`},
 		{`{` + draft2020 + `$dynamicAnchor:a,items:{$dynamicRef:"#a",unevaluatedItems:false},type:array}`,
 			`[[[]]]`, `1`},
 		{`{maxLength:1}`, `"\ud800"`, `"\ud800a"`},
@@ -69,7 +72,8 @@ func TestValidateRefusesOnlyWhatIsCertainlyInvalid(t *testing.T) {
 		{`{type:integer}`, ` 1.20e1 `, `1.25e1`},
 	} {
 		s := mustParse(t, c.schema)
-		if passes, fails := validate(s, quote(c.passes)), validate(s, quote(c.fails)); passes != nil || fails == nil {
+		passes, fails := validate(s, quote(c.passes)), validate(s, quote(c.fails))
+		if isRefusal(passes) || !isRefusal(fails) {
 			t.Errorf("%s: got %v for %s, and %v for %s", c.schema, passes, c.passes, fails, c.fails)
 		}
 	}
@@ -97,7 +101,7 @@ func TestValidateIsBounded(t *testing.T) {
 		{`{uniqueItems:true}`, `[` + repeat(1000, `@e390`) + `]`, schema.ErrLimit},
 		{`{pattern:"^.{1,1000}$"}`, `"` + strings.Repeat("a", 1000) + `"`, nil},
 		{`{pattern:"^[a-z]+$"}`, `"` + strings.Repeat("a", 100_000) + `"`, nil},
-		{`{pattern:"a{1000}b"}`, `"` + strings.Repeat("a", 100_000) + `"`, schema.ErrLimit},
+		{`{pattern:"a{1000}b"}`, `"` + strings.Repeat("a", 10_000) + `b"`, nil},
 		{`{items:{minimum:0}}`, `[1.7976931348623157e308,4.9e-324]`, nil},
 		{`{minimum:0}`, `1e9999`, schema.ErrLimit},
 		{`{}`, `[` + strings.Repeat("0,", maxTokens) + `0]`, schema.ErrLimit},
@@ -115,7 +119,7 @@ func checkAgainstLibrary(t *testing.T, p *parsed, data string) (accepted bool) {
 	want := syntaxErr == nil && p.root.Validate(value) == nil
 	switch {
 	case errors.Is(err, schema.ErrRepeatedKey), errors.Is(err, schema.ErrLimit):
-	case want && err != nil, !want && err == nil && p.validateInput([]byte(data)) == nil:
+	case want && err != nil, !want && err == nil && p.validateInput([]byte(data), clock.System{}) == nil:
 		t.Fatalf("%s: Validate and the library disagree on %s: %v", p.text, data, err)
 	}
 	return err == nil

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	pb "google.golang.org/protobuf/types/descriptorpb"
+
 	"weir/internal/registry/schema"
 )
 
@@ -32,6 +34,9 @@ func (s *Schema) Normalized() string {
 
 // reprint returns the source unless the printed text parses to the same schema.
 func (s *Schema) reprint(how style) string {
+	if !s.unit.isText && s.unit.file.GetEdition() >= pb.Edition_EDITION_2024 { // the printer lacks its keywords
+		return s.source
+	}
 	text := s.unit.print(how)
 	again, err := Link(schema.Reference{Name: mainPath, Text: text}, s.unit.references)
 	if err != nil || again.key(true) != s.key(true) {

@@ -24,12 +24,12 @@ var (
 	errTruncated  = errors.New("the data ends inside a value")
 	errMalformed  = errors.New("a tag or a number is malformed")
 	errBadGroup   = errors.New("a group ends that has not begun")
-	errBadKey     = errors.New("the key of a map has the wrong type")
+	errWireType   = errors.New("the value has another type than the field")
 	errBadText    = errors.New("a string is not UTF-8")
 	errRequired   = errors.New("it is required, and missing")
 )
 
-// Validate accepts what every parser keeps as an unknown field: another number, or another wire type.
+// Validate accepts unknown fields. It refuses a known one with another wire type, which parsers would silently skip.
 func (s *Schema) Validate(p schema.Payload) error {
 	indexes, data := append(make([]int, 0, 16), 0), p.Data
 	var err error
@@ -116,10 +116,7 @@ func (c payloadChecker) checkMessage(
 			f = fields.ByNumber(number)
 		}
 		if f != nil && !Reads(f, wireType) {
-			if m.IsMapEntry() && number == 1 { // see Unmarshal
-				return 0, errBadKey
-			}
-			f = nil
+			return 0, schema.InField(string(f.Name()), errWireType)
 		}
 		size, err := c.checkField(f, number, wireType, data[at:], depth)
 		switch {

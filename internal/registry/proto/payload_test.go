@@ -50,6 +50,7 @@ func TestValidate(t *testing.T) {
 	small, old := linkText(t, smallSchema), linkText(t, oldSchema)
 	edition := linkText(t, `edition = "2023";
 		message M { string a = 1; string b = 2 [features.utf8_validation = NONE]; }`)
+	later := linkText(t, `edition = "2024"; message M { string a = 1; }`)
 	for _, c := range []struct {
 		schema *Schema
 		data   string
@@ -66,12 +67,14 @@ func TestValidate(t *testing.T) {
 		{small, smallRecord[:len(smallRecord)-1], errTruncated},
 		{small, smallRecord + "\x00", errMalformed},
 		{small, "\x00\x80\x80\x80\x80\x10\x00", errMalformed},
-		{small, "\x00\x38\x01\x3a\x02\x01\x02", nil},      // unpacked and packed
-		{small, "\x00\x78\x01\x7b\x0a\x01\xff\x7c", nil},  // unknown fields
-		{small, "\x00\x10\x01\x0a\x01\xff\x28\x63", nil},  // other wire types, and an unknown enum value
-		{small, "\x04\x00\x00\x0a\x01a", nil},             // Line as the text counts
-		{small, "\x04\x00\x02\x0a\x01a", nil},             // and as a compiler does
-		{small, "\x04\x00\x02\x0a\x01\xff", errNoMessage}, // neither
+		{small, "\x00\x38\x01\x3a\x02\x01\x02", nil},                     // unpacked and packed
+		{small, "\x00\x78\x01\x7b\x0a\x01\xff\x7c", nil},                 // unknown fields
+		{small, "\x00\x28\x63", nil},                                     // an unknown enum value
+		{small, "\x00\x0a\x015", errWireType},                            // an int64 as a string
+		{small, "\x00\x09\x00\x00\x00\x00\x00\x00\x14\x40", errWireType}, // and as a double
+		{small, "\x04\x00\x00\x0a\x01a", nil},                            // Line as the text counts
+		{small, "\x04\x00\x02\x0a\x01a", nil},                            // and as a compiler does
+		{small, "\x04\x00\x02\x0a\x01\xff", errNoMessage},                // neither
 		{small, "\x02\x02\x0a\x05\x00\x00\x00\x00a", errTruncated},
 		{small, "\x00\x3a\x01\x80", errTruncated},
 		{small, "\x00\x7b", errTruncated},
@@ -82,9 +85,11 @@ func TestValidate(t *testing.T) {
 		{small, "\x00" + strings.Repeat("\x7b", 1000), schema.ErrLimit},
 		{old, oldRecord, nil},
 		{old, "\x00", errRequired},
-		{old, "\x00\x08\x01", errRequired},
+		{old, "\x00\x08\x01", errWireType},
 		{old, "\x00\x0a\x00\x13\x14", errRequired},
 		{edition, "\x00\x0a\x01\xff", errBadText},
+		{later, "\x00\x0a\x01a", nil},
+		{later, "\x00\x0a\x01\xff", errBadText},
 		{edition, "\x00\x12\x01\xff", nil},
 	} {
 		if err := c.schema.Validate(schema.Payload{Data: []byte(c.data)}); !errors.Is(err, c.want) {
@@ -100,8 +105,8 @@ func TestValidate(t *testing.T) {
 
 func TestValidateTakesIndexesFromTheHeader(t *testing.T) {
 	s := linkText(t, smallSchema)
-	for indexes, want := range map[string]error{"": nil, "\x00": nil, "\x02\x02": errTruncated, "\x02": errBadIndexes} {
-		payload := schema.Payload{Data: []byte("\x0a\x01a"), IDInHeader: true, Indexes: []byte(indexes)}
+	for indexes, want := range map[string]error{"": nil, "\x00": nil, "\x02\x02": errWireType, "\x02": errBadIndexes} {
+		payload := schema.Payload{Data: []byte("\x08\x01"), IDInHeader: true, Indexes: []byte(indexes)}
 		if err := s.Validate(payload); !errors.Is(err, want) {
 			t.Errorf("%q: got %v, want %v", indexes, err, want)
 		}

@@ -57,18 +57,36 @@ func (u *unit) parseText(text string) error {
 	}); err != nil {
 		return err
 	}
+	isLater := downgradeEdition(tree)
 	// The parser's validation refuses map_entry, which registries write.
 	parsed, err := parser.ResultFromAST(tree, false, reporter.NewHandler(reporter.NewReporter(allowEmptyBlock, nil)))
 	if err != nil && !errors.Is(err, reporter.ErrInvalidSource) { // which stands for the allowed faults
 		return err
 	}
 	u.file = parsed.FileDescriptorProto()
+	if isLater {
+		u.file.Edition = pb.Edition_EDITION_2024.Enum()
+	}
 	for m := range allMessages(u.file) {
 		if _, declared := parsed.MessageNode(m).(*ast.MessageNode); !declared {
 			u.implicit[m] = true
 		}
 	}
 	return nil
+}
+
+// downgradeEdition lets a file of edition 2024 pass the parser, which knows only 2023, and reports whether it is one.
+// The parser refuses the keywords that 2024 adds, and the editions encode alike.
+func downgradeEdition(tree *ast.FileNode) bool {
+	if tree.Edition == nil {
+		return false
+	}
+	literal, isLiteral := tree.Edition.Edition.(*ast.StringLiteralNode)
+	if !isLiteral || literal.Val != "2024" {
+		return false
+	}
+	literal.Val = "2023"
+	return true
 }
 
 // allowEmptyBlock drops the parser's error for a oneof or an extension without fields.

@@ -35,6 +35,8 @@ type Schema struct {
 	Validate func(schema.Payload) error
 	// MemoryFor returns the most bytes that Validate holds for some data. It is nil if there are hardly any.
 	MemoryFor func(data []byte) int
+	// CheckVerifiable says why some records would stay unchecked, if any would.
+	CheckVerifiable func() error
 }
 
 // Loader parses a version, or takes it from a cache.
@@ -76,6 +78,7 @@ type Inspection struct {
 	isConfirmed bool
 	load        Loader
 	pacer       *pace.Pacer // may be nil
+	overtime    schema.Overtime
 
 	key, value part
 	passing    batch.PassingIDs
@@ -122,6 +125,9 @@ func (in *Inspection) NeedsWhole() bool { return in.rule.Full && !in.isOver }
 
 // SetPacer implements batch.Inspector.
 func (in *Inspection) SetPacer(p *pace.Pacer) { in.pacer = p }
+
+// SetClock lets the inspection run the patterns whose cost must be timed.
+func (in *Inspection) SetClock(c schema.Clock) { in.overtime.Clock = c }
 
 // MemoryFor implements batch.Inspector.
 func (in *Inspection) MemoryFor(key, value []byte, headers *batch.SchemaHeaders) int {
@@ -204,8 +210,12 @@ func (in *Inspection) check(p *part, index int32, data, header []byte) bool {
 		return true
 	default:
 		in.pacer.Spend(1 + len(data)/pace.BytesPerStep)
-		payload.Pacer = in.pacer
+		payload.Pacer, payload.Overtime = in.pacer, &in.overtime
 		err := v.schema.Validate(payload)
+		if errors.Is(err, schema.ErrUndecided) {
+			in.Unchecked++
+			return true
+		}
 		if err != nil {
 			in.addFault(describeFault(index, p.isKey, "is not valid for its schema: "+err.Error()))
 		}

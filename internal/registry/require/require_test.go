@@ -345,6 +345,14 @@ func TestUnparsableSchemaPassesByItsID(t *testing.T) {
 	}
 }
 
+func TestUndecidedRecordIsCounted(t *testing.T) {
+	s := addVersion(t, newState(t), "orders-value", 9, unknownID, schema.JSON, `{"pattern":"a++"}`, false)
+	in := inspect(t, fullValues, s, true, record{value: framed(unknownID, `"b"`)}, record{value: framed(unknownID, "1")})
+	if in.Refusal() != nil || in.Unchecked != 1 {
+		t.Errorf("got %+v", in.Findings)
+	}
+}
+
 func TestRecordBeyondTheMemory(t *testing.T) {
 	s, pool := newState(t), &batch.Pool{MaxCheckBytes: 4 << 20}
 	load := func(*registry.State, *registry.Version) *Schema {

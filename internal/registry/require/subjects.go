@@ -59,6 +59,40 @@ func (r Rule) NameSubject(isKey bool) (Strategy, registry.Subject) {
 	return strategy, subject
 }
 
+// ListAccepted yields the versions whose ids the rule accepts.
+func (r Rule) ListAccepted(state *registry.State, load Loader) iter.Seq[*registry.Version] {
+	return func(yield func(*registry.Version) bool) {
+		for _, isKey := range []bool{true, false} {
+			strategy, own := r.NameSubject(isKey)
+			switch strategy {
+			case Unchecked:
+				continue
+			case TopicName:
+				own = state.ResolveAlias(own)
+			case RecordName, TopicRecordName:
+			}
+			for v := range state.WithPrefix(own) {
+				isAccepted := v.Subject == own
+				if strategy != TopicName {
+					isAccepted = isNamedAfterType(state, v, own, load)
+				}
+				if isAccepted && !v.Deleted && !yield(v) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// isNamedAfterType parses only Protobuf, whose types the text alone does not show.
+func isNamedAfterType(state *registry.State, v *registry.Version, prefix registry.Subject, load Loader) bool {
+	name := strings.TrimPrefix(v.Subject.Name, prefix.Name)
+	if v.Format() != schema.Protobuf {
+		return slices.Contains(v.TypeNames(nil), name)
+	}
+	return !strings.Contains(name, "-") && slices.Contains(load(state, v).Names, name)
+}
+
 // findVersion returns the version of the topic's subjects that a reference names, or else the fault. That shows an id
 // only if the registry knows it, because other bytes may be a record's content.
 func (r Rule) findVersion(state *registry.State, ref reference, load Loader) (*registry.Version, string) {

@@ -13,7 +13,8 @@ import (
 )
 
 // checkOwners refuses a change of a subject that a topic accepts, unless the caller could also lift that topic's
-// requirement. Otherwise a writer could make the topic accept whatever it sends.
+// requirement. Otherwise a writer could make the topic accept whatever it sends. Not even the owner may add what the
+// topic cannot check.
 func (c *call) checkOwners(records []registry.Record) error {
 	if len(records) == 0 || c.subject.Name == "" { // a context needs a right on the cluster
 		return nil
@@ -23,12 +24,17 @@ func (c *call) checkOwners(records []registry.Record) error {
 		return errors.Join(skipped...)
 	}
 	types := sync.OnceValue(func() []string { return c.listTypes(after) })
+	isCheckedInFull := false
 	for topic, r := range c.store.ListEnforced() {
 		for _, strategy := range c.listAccepting(checker.NewRule(topic, r), types) {
+			isCheckedInFull = isCheckedInFull || r.Full
 			if err := c.checkOwner(topic, strategy); err != nil {
 				return err
 			}
 		}
+	}
+	if isCheckedInFull {
+		return c.checkVerifiable(after)
 	}
 	return nil
 }

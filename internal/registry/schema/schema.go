@@ -34,6 +34,9 @@ var ErrLimit = errors.New("limit exceeded")
 // ErrTooDeep is the error for a value with more than MaxDepth levels.
 var ErrTooDeep = fmt.Errorf("%w: the value has more than %d levels of nesting", ErrLimit, MaxDepth)
 
+// ErrUndecided is what Validate returns for a record that may be valid or not.
+var ErrUndecided = errors.New("the record's validity cannot be decided")
+
 // Reference is a resolved reference.
 type Reference struct {
 	Name string // as the referring schema spells it: a type's full name, an import path or a URL
@@ -90,6 +93,7 @@ type Payload struct {
 	IDInHeader bool
 	Indexes    []byte      // what follows the id in that header: Protobuf's message indexes, or nothing
 	Pacer      *pace.Pacer // may be nil
+	Overtime   *Overtime   // may be nil
 }
 
 // Reason is one incompatibility between a reader's schema and a writer's.

@@ -66,7 +66,7 @@ func (s *Service) takeOver(ctx context.Context, img *image.Image) error {
 		return fmt.Errorf("check group %s for another registry: %w", foreignGroup, err)
 	case len(members) > 0:
 		advice := "Stop it to take over"
-		if state := s.view.Load().state; state != nil && !state.StoresLevel() {
+		if state := s.view.Load().state; state != nil && !state.StoresLevel(registry.Subject{}) {
 			advice = "Its default compatibility level is not in the topic: GET its /config, and PUT that level back. " +
 				"Then stop it to take over"
 		}

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -44,6 +45,9 @@ func readSchemaFile(v *manifest.Version) (err error) {
 			return err
 		}
 	}
+	if err := unwrapRequest(v); err != nil {
+		return err
+	}
 	if v.Type != "" {
 		return nil
 	}
@@ -52,6 +56,32 @@ func readSchemaFile(v *manifest.Version) (err error) {
 		return cmp.Or(schemas.CheckJSON(v.Text), errors.New("the format is unclear; add type: avro or type: json"))
 	}
 	v.Type = schema.Type(guessed.String())
+	return nil
+}
+
+// unwrapRequest takes the schema out of a request to a registry. What the manifest says goes first.
+func unwrapRequest(v *manifest.Version) error {
+	if v.ID != 0 { // an import keeps the text that records refer to
+		return nil
+	}
+	inner, isWrapped, err := schemas.Unwrap(v.Text)
+	if !isWrapped {
+		return err
+	}
+	var request registry.Definition
+	if err := json.Unmarshal([]byte(v.Text), &request); err != nil {
+		return err
+	}
+	v.Text, v.Type = request.Text, cmp.Or(v.Type, schema.Type(inner.Type.String()))
+	if v.References == nil {
+		v.References = request.References
+	}
+	if v.Metadata == nil {
+		v.Metadata = request.Metadata
+	}
+	if v.RuleSet == nil {
+		v.RuleSet = request.RuleSet
+	}
 	return nil
 }
 

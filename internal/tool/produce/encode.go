@@ -45,7 +45,7 @@ func (in *jsonRecord) reconcile(
 	if original.Key == nil && original.Value == nil {
 		return e, nil
 	}
-	decoded := d.Decode(ctx, original)
+	decoded := d.WithBranches().Decode(ctx, original)
 	if e.key, err = reconcilePart("key", &in.Key, original.Key, decoded.Key, e.key); err != nil {
 		return e, err
 	}
@@ -65,7 +65,7 @@ func reconcilePart(
 	if *shown, err = decoded.RestoreNumbers(*shown); err != nil {
 		return nil, fmt.Errorf("in %q, %w; remove %q to write it as it stands", name, err, name+"Base64")
 	}
-	return e, nil
+	return e.WithBranches(decoded.Branches), nil
 }
 
 // shownJSON replaces exactBytes for a key or value that is encoded again.

@@ -30,9 +30,17 @@ func (f File) read() (s sr.Schema, err error) {
 	if s.Schema, err = schemas.ReadFile(f.Path); err != nil {
 		return s, err
 	}
-	var sure bool
-	switch s.Type, sure = schemas.GuessType(f.Path, s.Schema); {
-	case f.Type == "" && !sure:
+	isWrapped, err := schemas.Complete(&s)
+	if err != nil {
+		return s, fmt.Errorf("%s: %w", f.Path, err)
+	}
+	found, isSure := s.Type, true
+	if !isWrapped {
+		found, isSure = schemas.GuessType(f.Path, s.Schema)
+	}
+	s.Type = found
+	switch {
+	case f.Type == "" && !isSure:
 		if err := schemas.CheckJSON(s.Schema); err != nil {
 			return s, fmt.Errorf("%s: %w", f.Path, err)
 		}
