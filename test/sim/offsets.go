@@ -93,7 +93,11 @@ func (o *offsets) checkFetched(k offsetKey, got floor) {
 		}
 		o.w.fail("group %s: the committed offset %d hides records of %s that it has not read; losses: %+v", k.group, got.offset, t.name, t.losses)
 	}
-	o.addFloor(k, got)
+	// The start of a partition that was empty may be only in its coordinator's memory.
+	isCommitted := slices.ContainsFunc(o.commits[k], func(c *offsetCommit) bool { return c.offset == got.offset })
+	if got.offset > t.deleted || isCommitted {
+		o.addFloor(k, got)
+	}
 }
 
 // mayGoBack reports whether a loss explains an offset below a floor.

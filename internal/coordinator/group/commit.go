@@ -200,6 +200,7 @@ func (r *Result) tombstoneGroup(id string) {
 func (c *Core) DeleteGroup(s Step, id string) (Result, *kerr.Error) {
 	if _, isRunning := s.State.members.Get(id); !isRunning {
 		delete(c.soft.former, id)
+		c.soft.starts.forget(id)
 	}
 	if g := s.State.Consumer(id); g != nil {
 		return c.deleteConsumer(s, g)

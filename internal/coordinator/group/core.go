@@ -25,8 +25,8 @@ type Config struct {
 	// Retention is offsets.retention.minutes, CheckEvery
 	// offsets.retention.check.interval.ms.
 	Retention, CheckEvery time.Duration
-	// ShortageRetention is the least Step.MaxAge. It is zero if the operator has chosen Retention.
-	ShortageRetention time.Duration
+	// KeepsOffsets says that Retention is the default, which never ends.
+	KeepsOffsets bool
 	// MaxMetadata is offset.metadata.max.bytes: characters of a commit's metadata.
 	MaxMetadata int
 	Consumer    consumer.Config
@@ -101,8 +101,6 @@ type Step struct {
 	NewTopicsAt int64
 	// TracksEpochs says that the sender of an OffsetCommit gives the leader epoch of the last record that it has read.
 	TracksEpochs bool
-	// MaxAge replaces Config.Retention while the node's groups are short of memory. It is zero otherwise.
-	MaxAge time.Duration
 }
 
 // stampTime is the time to store with what expires.
@@ -129,6 +127,8 @@ type Result struct {
 	expired     []notice.Event // to be reported once Records are committed
 	// Resolve, when set, are regular expressions to look up; see Core.RegexResolved.
 	Resolve *consumer.Resolve
+	// Survey, when set, is to be carried out at once.
+	Survey *Survey
 	// StartShareGroup, when set, is a stopped share group that is to take the step InitializeAdded.
 	StartShareGroup string
 }
@@ -154,6 +154,9 @@ func (c *Core) Activate(s Step) Result {
 	c.activateConsumers(s, &r)
 	c.activateShares(s)
 	c.activateStreams(s)
+	for id := range s.State.MemberCounts() {
+		c.soft.starts.noteChange(id, true, s.Now)
+	}
 	if s.State.NumGroups() > 0 {
 		c.scheduleExpiry(s.Now)
 	}
@@ -223,9 +226,6 @@ func (c *Core) scheduleExpiry(now time.Time) {
 		c.soft.expiry = now.Add(c.config.CheckEvery)
 	}
 }
-
-// CheckExpiryAt moves the next check for what is too old.
-func (c *Core) CheckExpiryAt(at time.Time) { c.soft.expiry = at }
 
 func (c *Core) step(s Step) *classic.Step {
 	return &classic.Step{Now: s.Now, Wall: s.Wall, Rand: c.rand, Config: &c.config.Classic, Timers: &c.soft.timers}

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -30,7 +29,7 @@ type offsetOwner struct {
 // expireOffsetsOf writes tombstones for a group's old offsets of topics that it does not read, and reports whether any are left.
 func (c *Core) expireOffsetsOf(s Step, g offsetOwner, r *Result) (left bool) {
 	left = len(s.State.unstableIn(g.id)) > 0
-	now, retention := s.Wall.DeletionMs(s.Now), c.retention(s).Milliseconds()
+	now, retention := s.Wall.DeletionMs(s.Now), c.config.Retention.Milliseconds()
 	unused := s.State.FindUnused(s.Image, g.id)
 	var expired offsetList
 	var nextMs int64 = math.MaxInt64
@@ -66,31 +65,25 @@ func (c *Core) expireOffsetsOf(s Step, g offsetOwner, r *Result) (left bool) {
 		}
 	}
 	if expired.count > 0 {
-		r.expired = append(r.expired, c.expiredNotice(s, g.id, expired))
+		r.expired = append(r.expired, c.expiredNotice(g.id, expired))
 	}
-	isLasting := s.MaxAge <= c.config.ShortageRetention // a higher maximum applies only for a moment
-	if g.empty && isLasting && nextMs <= min(expiryWarning.Milliseconds(), retention/2) {
+	if g.empty && nextMs <= min(expiryWarning.Milliseconds(), retention/2) {
 		r.Notices = append(r.Notices, notice.New(notice.GroupOffsetsExpiring, g.id,
-			"expires_at_ms", now+nextMs, "setting", c.retentionSetting(s)))
+			"expires_at_ms", now+nextMs, "setting", c.retentionSetting()))
 	} else {
 		r.NotExpiring = append(r.NotExpiring, g.id)
 	}
 	return left
 }
 
-func (c *Core) expiredNotice(s Step, group string, expired offsetList) notice.Event {
+func (c *Core) expiredNotice(group string, expired offsetList) notice.Event {
 	return notice.New(notice.GroupOffsetsExpired, group, "partitions", expired.count, "topics", strings.Join(expired.topics, ","),
-		"offsets", notice.LogOnly(strings.Join(expired.offsets, " ")), "setting", c.retentionSetting(s))
+		"offsets", notice.LogOnly(strings.Join(expired.offsets, " ")), "setting", c.retentionSetting())
 }
 
-func (c *Core) retention(s Step) time.Duration { return cmp.Or(s.MaxAge, c.config.Retention) }
-
 // retentionSetting names what makes offsets expire.
-func (c *Core) retentionSetting(s Step) string {
-	switch {
-	case s.MaxAge > 0:
-		return "weir.groups.max.bytes"
-	case c.config.ShortageRetention > 0:
+func (c *Core) retentionSetting() string {
+	if c.config.KeepsOffsets {
 		return "the retention time in the client's commit"
 	}
 	return fmt.Sprintf("offsets.retention.minutes=%d", c.config.Retention/time.Minute)

@@ -76,35 +76,31 @@ func TestOnlyUnusedPositionsExpireWithoutANotice(t *testing.T) {
 	}
 }
 
-func TestOffsetsExpireAtTheMaximumAgeAfterAWarning(t *testing.T) {
+func TestOffsetsExpireAfterAWarning(t *testing.T) {
 	const day, week, ms = 24 * time.Hour, 7 * 24 * time.Hour, time.Millisecond
 	for name, x := range map[string]struct {
-		retention, maxAge, age time.Duration
-		running, subscribed    bool
-		warns, expires         bool
+		retention, age      time.Duration
+		running, subscribed bool
+		warns, expires      bool
 	}{
-		"no shortage":                {retention: 1000 * week, age: 999 * week},
-		"over a day is left":         {maxAge: week, age: 6*day - ms},
-		"a day is left":              {maxAge: week, age: 6 * day, warns: true},
-		"a moment is left":           {maxAge: week, age: week - ms, warns: true},
-		"at the maximum age":         {maxAge: week, age: week, expires: true},
-		"below a passing maximum":    {maxAge: 2 * week, age: 2*week - ms},
-		"at a passing maximum":       {maxAge: 2 * week, age: 2 * week, expires: true},
-		"the group runs":             {maxAge: week, age: 6 * day, running: true},
-		"the group reads the topic":  {maxAge: week, age: 2 * week, running: true, subscribed: true},
+		"over a day is left":         {age: 6*day - ms},
+		"a day is left":              {age: 6 * day, warns: true},
+		"a moment is left":           {age: week - ms, warns: true},
+		"at the end":                 {age: week, expires: true},
+		"the group runs":             {age: 6 * day, running: true},
+		"the group reads the topic":  {age: 2 * week, running: true, subscribed: true},
 		"early in a short retention": {retention: time.Hour, age: 30*time.Minute - ms},
 		"half of a short retention":  {retention: time.Hour, age: 30 * time.Minute, warns: true},
 	} {
 		s := newSim()
 		s.topic("t", 1)
-		s.config.Retention, s.config.ShortageRetention = cmp.Or(x.retention, 1000*week), week
+		s.config.Retention = cmp.Or(x.retention, week)
 		s.state = s.state.Apply(s.end, []Record{{Producer: noProducer, Offset: &OffsetRecord{
 			Key:   OffsetKey{"g", checkpoint.TopicPartition{Topic: "t"}},
 			Value: &Offset{CommitMs: s.now.UnixMilli(), ExpireMs: -1},
 		}}})
 		s.now = s.now.Add(x.age)
 		step := s.now0()
-		step.MaxAge = x.maxAge
 		g := offsetOwner{id: "g", empty: !x.running, sinceMs: -1, subscribed: func(string) bool { return x.subscribed }}
 		var r Result
 		left := s.core.expireOffsetsOf(step, g, &r)

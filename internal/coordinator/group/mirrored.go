@@ -67,6 +67,7 @@ func (c *Core) CommitMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State
 	r := Result{Answers: []classic.Answer{{To: to, Response: res}}}
 	var expired offsetList
 	release := q.MemberID == mirror.ReleaseMember
+	retentionMs := c.config.Retention.Milliseconds()
 	var usedMs int64
 	if release {
 		usedMs = c.lastUsedMs(s, q.Group)
@@ -88,7 +89,7 @@ func (c *Core) CommitMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State
 			case old.isDropped(m, p.Partition):
 				p.Offset, p.Metadata = min(p.Offset, m.Start(p.Partition).Offset), nil
 				r.storeCopy(key, m.ID, commitOf(s, q, &t, &p))
-			case max(old.CommitMs, m.SinceMs, usedMs) <= max(s.Wall.DeletionMs(s.Now), 0)-c.retention(s).Milliseconds():
+			case max(old.CommitMs, m.SinceMs, usedMs) <= max(s.Wall.DeletionMs(s.Now), 0)-retentionMs:
 				r.tombstone(key.Group, key.TopicPartition)
 				expired.add(key.TopicPartition, old.Offset)
 			}
@@ -97,7 +98,7 @@ func (c *Core) CommitMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State
 	c.committed(s.Now, len(r.Records)-expired.count)
 	if expired.count > 0 {
 		c.stats.Expirations += int64(expired.count)
-		n := c.expiredNotice(s, q.Group, expired)
+		n := c.expiredNotice(q.Group, expired)
 		r.Then = func(_ Step, failed *kerr.Error) (r Result) {
 			if failed == nil {
 				r.Notices = append(r.Notices, n)

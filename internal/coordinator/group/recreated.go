@@ -10,8 +10,8 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// A group that runs while its topic is deleted and created again has no position in the new topic, so
-// auto.offset.reset=latest would skip what is written before the next rebalance. It starts at offset 0 instead.
+// A group that runs while its topic is deleted remembers that topic. It then still counts as subscribed when the topic
+// is created again, and a consumer that keeps its old position is recognized.
 
 // formerTopicLifetime is how long a group remembers a deleted topic.
 const formerTopicLifetime = 24 * time.Hour

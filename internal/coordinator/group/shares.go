@@ -55,16 +55,16 @@ func (c *Core) StepShare(s Step, id string, lookup ShareLookup, decide func(*sha
 	default:
 		g = share.New(id)
 	}
-	c.DropIdleStarts(s, id)
 	var r Result
 	st := c.shareStep(s, g)
 	st.StartsAtZero = func(topic uuid.UUID, partition int32) bool {
-		t, exists := s.Image.TopicByID(topic)
-		return c.soft.starts.covers(id, topic, partition) || exists && c.findFormer(s, id, t) != nil
+		_, found := c.findStart(s, id, topic, partition)
+		return found
 	}
 	err := decide(st)
 	if st.Change != nil && st.Change.IsByOperator() {
 		delete(c.soft.former, id)
+		c.soft.starts.forget(id)
 	}
 	r.takeShare(c, id, st)
 	r.Atomic = len(r.Records) > 0

@@ -98,7 +98,7 @@ func (z *sizes) clear(d *sorted.Draft, group string) {
 func (s *State) Bytes() int64 { return s.sizes.total }
 
 // Bytes estimates the memory of a partition's stored and soft state.
-func (c *Core) Bytes(s *State) int64 { return s.Bytes() + c.soft.bytes }
+func (c *Core) Bytes(s *State) int64 { return s.Bytes() + c.soft.bytes + c.soft.starts.bytes }
 
 // GroupBytes is the part of Bytes that belongs to one group.
 func (c *Core) GroupBytes(s *State, id string) int64 {

@@ -11,7 +11,7 @@ import (
 	"weir/internal/coordinator/group"
 )
 
-// scarcePercent is the use of the limit from which groups that may be abandoned give way to others.
+// scarcePercent is the use of the limit from which the coordinator leaves the rest to what clients ask for.
 const scarcePercent = 80
 
 // openLedger starts to count a partition in the node's limit. It is a posted write, because a program that serves only
@@ -42,9 +42,6 @@ func (g *Groups) admit(ctx context.Context, m *member, v groupView, id string, q
 	}
 	m.newest = v.State
 	demand := m.core.Demand(g.step(v), id, q, client.ID)
-	if demand > 0 {
-		g.checkShortage(v.Now)
-	}
 	if m.ledger.Admit(client, id, demand, v.Now) == nil {
 		return nil
 	}

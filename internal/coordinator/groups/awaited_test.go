@@ -35,7 +35,7 @@ func TestShareGroupReadsATopicThatIsCreatedLaterFromItsStart(t *testing.T) {
 		want      int64
 	}{
 		"at once":         {func(*rig, heldState) {}, 0},
-		"new coordinator": {func(r *rig, _ heldState) { r.takeOver() }, 0},
+		"new coordinator": {func(r *rig, _ heldState) { r.takeOver() }, sharestate.Unset},
 		"member leaves":   {func(r *rig, _ heldState) { r.wantShareBeat("a", -1, 0, nil) }, 0},
 		"member expires":  {func(*rig, heldState) { time.Sleep(time.Minute) }, 0},
 		"first attempt fails": {func(r *rig, state heldState) {

@@ -47,6 +47,7 @@ func (r *rig) consumers() {
 			},
 		},
 		Partitions: 1, Timeout: 5 * time.Second, LoadBuffer: 100, Image: func() *image.Image { return img },
+		Connect: r.logs.connect,
 		Buffers: new(batch.Pool), Clock: clock.System{}, Rand: rng.New(1), Logger: slog.New(slog.NewTextHandler(&r.text, nil)),
 	})
 }

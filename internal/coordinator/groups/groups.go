@@ -67,11 +67,10 @@ type Groups struct {
 	// seen is the image that Apply was given last.
 	seen    atomic.Pointer[topicView]
 	matcher *matcher
-	// shortSince is when the groups' memory became short, or nil.
-	shortSince atomic.Pointer[time.Time]
 
 	reconciler *coordinator.Reconciler
 	skips      *skipFinder
+	surveyor   *surveyor
 }
 
 // New makes a coordinator that leads nothing yet.
@@ -81,6 +80,7 @@ func New(o Options) *Groups {
 		Reconcile: g.reconcileOffsets, Image: g.image, Connect: o.Connect, Timeout: o.Timeout, Clock: o.Clock, Logger: o.Logger,
 	})
 	g.skips = newSkipFinder(o, g.image)
+	g.surveyor = newSurveyor(o, g.image)
 	dice := make(chan *rng.Source, 1) // whoever starts a partition takes its own dice out of it
 	dice <- o.Rand
 	g.rt = coordinator.New(coordinator.Options[*member, *group.State, group.Record]{
@@ -114,8 +114,6 @@ type member struct {
 	resign  context.CancelFunc
 	ledger  *limit.Ledger
 	newest  *group.State // for the ledger
-
-	makeRoomAt time.Time // zero for never
 
 	presence presence
 }
@@ -171,9 +169,8 @@ type (
 func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, group.Record] {
 	timeout := func(v groupView) (groupResult, error) { m.giveUp(v.Now); return groupResult{}, nil }
 	deadline := func(v groupView) (groupResult, error) { return g.decide(m, v, m.core.Due) }
-	reviewStart := func(v groupView) (groupResult, error) { return g.reviewStart(m, v) }
+	reviewStarts := func(v groupView) (groupResult, error) { return g.reviewStarts(m, v) }
 	checkPresence := func(v groupView) (groupResult, error) { return g.checkPresence(m, v) }
-	makeRoom := func(v groupView) (groupResult, error) { return g.makeRoom(m, v) }
 	return coordinator.Program[*member, *group.State, group.Record]{
 		Core: m, Initial: group.NewState(),
 		Apply: func(s *group.State, b statemachine.Batch[group.Record]) (*group.State, error) {
@@ -183,7 +180,6 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 		},
 		Activate: func(v groupView) (groupResult, error) {
 			m.post("open the ledger", m.openLedger)
-			m.post(makeRoomWrite, makeRoom)
 			m.post(deleteOffsetsWrite, func(v groupView) (groupResult, error) { return g.deleteOrphans(m, v) })
 			if g.image().HasLosses() {
 				g.reconciler.Wake()
@@ -206,13 +202,10 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 				at, name, write = w, "commit timeout", timeout
 			}
 			if w := m.core.NextStartReview(); isSooner(w, at) {
-				at, name, write = w, "review the start of added partitions", reviewStart
+				at, name, write = w, "review where a group starts", reviewStarts
 			}
 			if w := m.presence.checks.Next(); isSooner(w, at) {
 				at, name, write = w, "check a member's connections", checkPresence
-			}
-			if isSooner(m.makeRoomAt, at) {
-				at, name, write = m.makeRoomAt, makeRoomWrite, makeRoom
 			}
 			if w := m.ledger.Next(); isSooner(w, at) {
 				return w, "settle the ledger", m.settleLedger
@@ -228,7 +221,9 @@ func isSooner(a, b time.Time) bool { return !a.IsZero() && (b.IsZero() || a.Befo
 // decide takes one step of a core. When its records are committed, or are not in
 // time, the answers are given and the step that follows is taken.
 func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Result) (groupResult, error) {
-	r := step(g.step(v))
+	s := g.step(v)
+	r := step(s)
+	m.core.WatchStarts(s, r.Records)
 	m.count(v.State)
 	g.log(&r)
 	g.watchProgress(v.State, r.Records)
@@ -271,7 +266,7 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 func (g *Groups) step(v groupView) group.Step {
 	t := g.topics()
 	return group.Step{
-		Now: v.Now, Wall: g.o.ClockGuard.Bounds(), State: v.State, MaxAge: g.reviewShortage(v.Now),
+		Now: v.Now, Wall: g.o.ClockGuard.Bounds(), State: v.State,
 		Image: t.image, TopicsAt: t.changedAt, NewTopicsAt: t.createdAt,
 	}
 }
@@ -330,6 +325,7 @@ func (g *Groups) LeadsNot(r *partition.Replica) { g.rt.LeadsNot(r) }
 func (g *Groups) Stop() {
 	g.reconciler.Stop()
 	g.skips.job.Stop()
+	g.surveyor.job.Stop()
 	g.rt.Stop()
 }
 
@@ -356,7 +352,6 @@ func (g *Groups) ask(
 			return groupResult{}, nil
 		}
 		return g.decide(m, v, func(s group.Step) group.Result {
-			m.core.DropIdleStarts(s, id)
 			r := step(m.core, s, to)
 			g.trackSender(ctx, m, s, id, q, &r)
 			return r

@@ -1,17 +1,9 @@
 package groups
 
 import (
-	"context"
-	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/base/clock"
-	"weir/internal/base/limit"
 	"weir/internal/coordinator/group"
-	"weir/internal/coordinator/group/share"
 	"weir/internal/metadata/image"
 )
 
@@ -21,22 +13,27 @@ const (
 	maxGrowthAge = time.Hour
 )
 
-// findGrowths returns the existing topics to which a delta adds partitions.
+// findGrowths returns the topics to which a delta adds partitions, including those that it creates.
 func findGrowths(img *image.Image, d *image.Delta) []group.Growth {
 	var found []group.Growth
 	for _, id := range d.ChangedTopics() {
-		old, existed := d.Base().TopicByID(id)
-		now, exists := img.TopicByID(id)
-		if !existed || !exists {
-			continue
+		added := group.Growth{Topic: id, AfterMs: d.Base().TimestampMs}
+		if old, existed := d.Base().TopicByID(id); existed {
+			added.From = int32(old.NumPartitions())
 		}
-		from, to := int32(old.NumPartitions()), int32(now.NumPartitions())
-		if 0 < from && from < to {
-			found = append(found, group.Growth{Topic: id, From: from, To: to, AfterMs: d.Base().TimestampMs})
+		if now, exists := img.TopicByID(id); exists {
+			added.To = int32(now.NumPartitions())
+		}
+		if added.From < added.To {
+			found = append(found, added)
 		}
 	}
 	return found
 }
+
+// isCreation is true for the growths that are of no use to a coordinator that has missed them. Nothing that a group
+// has stored shows that it had subscribed before.
+func isCreation(added group.Growth) bool { return added.From == 0 }
 
 // recentGrowths returns the growths that a new coordinator checks.
 func (v *topicView) recentGrowths() []group.Growth {
@@ -78,45 +75,4 @@ func showsEpoch(img *image.Image, partition, epoch int32) bool {
 	}
 	p, ok := t.Partition(partition)
 	return ok && p.LeaderEpoch == epoch
-}
-
-func (g *Groups) reviewStart(m *member, v groupView) (groupResult, error) {
-	m.newest = v.State
-	admit := func(id string, bytes int64) error {
-		return m.ledger.Admit(limit.Client{ID: "group coordinator"}, id, bytes, v.Now)
-	}
-	room := group.Room{Admit: admit, IsScarce: g.o.Pool.IsAbove(scarcePercent)}
-	return g.decide(m, v, func(s group.Step) group.Result {
-		r := m.core.ReviewStart(s, room)
-		if id := r.StartShareGroup; id != "" {
-			clock.Go(g.o.Clock, func() { g.startShareGroup(id) })
-		}
-		return r
-	})
-}
-
-// startShareGroup gives a stopped share group state in added partitions. After a failure, the next review repeats it.
-func (g *Groups) startShareGroup(id string) {
-	g.stepShare(id, group.ShareExisting, nil, (*share.Step).InitializeAdded, func(c *committedChange, _ *share.Error) {
-		g.initialize(id, c)
-	})
-}
-
-// fillStarts completes fetched offsets with the starts of new partitions that are not stored.
-func (g *Groups) fillStarts(ctx context.Context, res *kmsg.OffsetFetchResponseGroup) *kerr.Error {
-	type row = kmsg.OffsetFetchResponseGroupTopicPartition
-	incomplete := slices.ContainsFunc(res.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
-		return slices.ContainsFunc(t.Partitions, func(p row) bool { return p.Offset < 0 })
-	})
-	topics := g.topics()
-	if !incomplete || len(topics.grown) == 0 && !topics.hasDeleted {
-		return nil
-	}
-	rows, err := read(ctx, g, g.Partition(res.Group), func(c *group.Core, s group.Step) []*row {
-		return c.FindStarts(s, res)
-	})
-	for _, p := range rows {
-		p.Offset = 0
-	}
-	return err
 }

@@ -70,7 +70,7 @@ func TestRunningGroupStartsAddedPartitionsAtZero(t *testing.T) {
 			a.grow()
 			pass(10*time.Minute + time.Second) // its members have not noticed
 			a.rebalance()
-			a.wantOffsets(0, -1, -1, -1, -1)
+			a.wantOffsets(0, -1, -1, 0, 0)
 			c.commit(7, 8, 9)
 			pass(time.Second)
 			a.wantOffsets(4, 7, 8, 9, 0)
@@ -125,8 +125,8 @@ func TestGrowthRewindsNoOtherGroup(t *testing.T) {
 			a.addClient()
 			a.grow()
 			a.rebalance()
-			a.wantOffsets(0, -1, -1, -1)
-			pass(2 * time.Minute)
+			a.wantOffsets(0, -1, -1, 0)
+			pass(2*time.Minute + time.Second)
 			a.wantOffsets(0, -1, -1, -1)
 			a.takeOver()
 			a.wantOffsets(0, -1, -1, -1)
@@ -135,14 +135,16 @@ func TestGrowthRewindsNoOtherGroup(t *testing.T) {
 			c := a.addClient()
 			a.grow()
 			a.rebalance()
-			pass(2 * time.Minute)
+			pass(2*time.Minute + time.Second)
 			c.commit(7)
 			pass(time.Second)
 			a.wantOffsets(1, 7, -1, -1)
 		},
-		"it never commits, and restarts": func(a *application) {
+		"it never commits, and restarts after it has read the records": func(a *application) {
 			a.addClient()
 			a.grow()
+			a.rebalance()
+			pass(2*time.Minute + time.Second)
 			a.stop()
 			a.addClient()
 			a.wantOffsets(0, -1, -1, -1)
@@ -176,8 +178,8 @@ func TestGrowthThatANewCoordinatorLearnsLateRewindsNobody(t *testing.T) {
 	}})
 }
 
-func TestCommitsInAnotherTopicEarnAStartIfTheGroupReadsIt(t *testing.T) {
-	for topics, want := range map[string]int64{"t,u": 0, "t": -1} {
+func TestOnlyAGroupThatReadsATopicGetsAStartThere(t *testing.T) {
+	for topics, want := range map[string]int64{"t,u": 0, "t": 0, "u": -1} {
 		inApplication(t, classicProtocol, func(a *application) {
 			a.publish(&records.TopicRecord{Name: "u", TopicID: firstID}, ledPartition(firstID, 0))
 			a.follow()
@@ -189,6 +191,7 @@ func TestCommitsInAnotherTopicEarnAStartIfTheGroupReadsIt(t *testing.T) {
 			}, classic.Client{}).(*kmsg.ConsumerGroupHeartbeatResponse)
 			a.wantNoError(res.ErrorCode)
 			a.grow()
+			pass(10 * time.Second)
 			a.wantOffsets(1, -1, -1, want)
 		})
 	}
@@ -210,7 +213,7 @@ func TestStartEndsInATopicThatTheGroupNeverCommits(t *testing.T) {
 		join()
 		a.grow()
 		for _, want := range []int64{0, -1} {
-			for range 8 {
+			for range 13 {
 				pass(5 * time.Second)
 				join()
 			}

@@ -30,7 +30,8 @@ func TestRunningGroupStartsARecreatedTopicAtZero(t *testing.T) {
 			a.rebalance()
 			a.wantOffsets(0, 0, 0)
 			c.commit(3)
-			a.wantOffsets(1, 3, 0)
+			pass(10 * time.Second)
+			a.wantOffsets(2, 3, 0)
 		},
 		"the topic returns as a copy": func(a *application) {
 			a.addClient().commit(7)
@@ -51,7 +52,7 @@ func TestRunningGroupStartsARecreatedTopicAtZero(t *testing.T) {
 			a.addClient()
 			a.recreateTopic()
 			a.rebalance()
-			a.wantOffsets(0, -1, -1)
+			a.wantOffsets(0, 0, 0)
 		},
 		"it returns after a day": func(a *application) {
 			a.addClient().commit(7)
@@ -67,6 +68,7 @@ func TestRunningGroupStartsARecreatedTopicAtZero(t *testing.T) {
 			a.recreateTopic()
 			a.stop()
 			a.deleteOffset(0)
+			a.deleteOffset(1)
 			a.addClient()
 			a.wantOffsets(0, -1, -1)
 		},

@@ -42,6 +42,7 @@ type rig struct {
 	groups *Groups
 	text   logText
 	epoch  int32
+	logs   fakeLogs
 }
 
 var offsetsID = uuid.UUID{15: 99}
@@ -68,7 +69,7 @@ func (r *rig) coordinator() *Groups {
 			Classic: classic.Config{MaxSize: 10, InitialDelay: time.Second}, MinSession: time.Second, MaxSession: time.Hour,
 			Retention: time.Hour, CheckEvery: 10 * time.Minute, MaxMetadata: 4096,
 		},
-		Partitions: 1, Timeout: 5 * time.Second, LoadBuffer: 100, Image: image.New,
+		Partitions: 1, Timeout: 5 * time.Second, LoadBuffer: 100, Image: image.New, Connect: r.logs.connect,
 		Buffers: new(batch.Pool), Clock: clock.System{}, Rand: rng.New(1), Logger: slog.New(slog.NewTextHandler(&r.text, nil)),
 	})
 }

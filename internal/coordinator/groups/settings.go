@@ -32,9 +32,7 @@ func (o Options) WithSettings(s *config.Static, current func() *config.Effective
 			InitializeRetry: max(s.Millis("group.share.initialize.retry.interval.ms"), s.Millis("offsets.commit.timeout.ms")),
 		},
 	}
-	if s.Long(config.KeyOffsetsRetention) == config.KeepOffsets {
-		o.Config.ShortageRetention = config.KafkaOffsetsRetention
-	}
+	o.Config.KeepsOffsets = s.Long(config.KeyOffsetsRetention) == config.KeepOffsets
 	o.Partitions, o.Timeout = s.Int("offsets.topic.num.partitions"), s.Millis("offsets.commit.timeout.ms")
 	o.LoadBuffer = int(s.Int("offsets.load.buffer.size"))
 	o.DisconnectTimeout = func() time.Duration { return current().Millis("weir.group.disconnect.timeout.ms") }

@@ -9,14 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/metadata/image"
-	"weir/internal/protocol/wire"
 )
 
 const (
@@ -28,8 +25,6 @@ const (
 	maxSteps = 50_000
 	// maxNamedPartitions fit into a detail of a notice.
 	maxNamedPartitions = 80
-	// beforeAllEpochs ends at the log start. Unlike ListOffsets, asking for that needs only a broker's rights.
-	beforeAllEpochs = -2
 )
 
 // step is the distance between two commits in a partition.
@@ -97,15 +92,22 @@ func (f *skipFinder) runRound(ctx context.Context) error {
 	f.mu.Unlock()
 
 	img := f.image()
-	starts := f.askLeaders(ctx, img, steps, func(*image.Partition) int32 { return beforeAllEpochs })
+	starts := f.o.askLeaders(ctx, img, listPartitions(steps), chooseLogStart)
 	maps.DeleteFunc(steps, func(_ group.OffsetKey, s step) bool {
 		start, ok := starts[s.id]
 		return !ok || start <= s.from || s.to <= start
 	})
-	ends := f.askLeaders(ctx, img, steps, func(p *image.Partition) int32 { return p.LeaderEpoch })
+	ends := f.o.askLeaders(ctx, img, listPartitions(steps), chooseLogEnd)
 	f.keepSkips(steps, starts, ends)
 	clock.Sleep(ctx, f.o.Clock, skipCheckPause)
 	return nil
+}
+
+func listPartitions(steps map[group.OffsetKey]step) (ids []image.PartitionID) {
+	for _, s := range steps {
+		ids = append(ids, s.id)
+	}
+	return ids
 }
 
 // keepSkips leaves out the steps that end nearer to the log's start, where auto.offset.reset=earliest begins.
@@ -172,60 +174,4 @@ func (f *skipFinder) reportLocked(group string) {
 	notice.Report(f.o.Logger, notice.GroupSkipped, group, "topic", first.topic,
 		"partitions", strings.Join(partitions, ","), "other_partitions", len(ids)-len(partitions),
 		"from", first.from, "log_start", first.logStart, "to", first.to)
-}
-
-type epochTopics = wire.ByTopic[kmsg.OffsetForLeaderEpochRequestTopic]
-
-// askLeaders returns where a leader epoch ends in the partitions of some steps, as far as their leaders respond.
-func (f *skipFinder) askLeaders(
-	ctx context.Context, img *image.Image, steps map[group.OffsetKey]step, epoch func(*image.Partition) int32,
-) map[image.PartitionID]int64 {
-	ids := map[image.PartitionID]bool{}
-	for _, s := range steps {
-		ids[s.id] = true
-	}
-	requests := map[int32]*epochTopics{}
-	for _, id := range slices.SortedFunc(maps.Keys(ids), image.PartitionID.Compare) {
-		p := img.Partition(id)
-		if p == nil || p.Leader == image.NoLeader || !img.Mirrors().Topic(id.Topic).Writable() {
-			continue
-		}
-		if requests[p.Leader] == nil {
-			requests[p.Leader] = &epochTopics{}
-		}
-		t, _ := img.TopicByID(id.Topic)
-		row := requests[p.Leader].Of(id.Topic, kmsg.NewOffsetForLeaderEpochRequestTopic)
-		row.Topic = t.Name
-		row.Partitions = append(row.Partitions, kmsg.OffsetForLeaderEpochRequestTopicPartition{
-			Partition: id.Partition, CurrentLeaderEpoch: p.LeaderEpoch, LeaderEpoch: epoch(p),
-		})
-	}
-	offsets := map[image.PartitionID]int64{}
-	for _, leader := range slices.Sorted(maps.Keys(requests)) {
-		for _, row := range f.askLeader(ctx, leader, requests[leader].Topics) {
-			t, exists := img.Topic(row.Topic)
-			for _, p := range row.Partitions {
-				if exists && p.ErrorCode == 0 && p.EndOffset >= 0 {
-					offsets[image.PartitionID{Topic: t.ID, Partition: p.Partition}] = p.EndOffset
-				}
-			}
-		}
-	}
-	return offsets
-}
-
-func (f *skipFinder) askLeader(
-	ctx context.Context, leader int32, topics []kmsg.OffsetForLeaderEpochRequestTopic,
-) []kmsg.OffsetForLeaderEpochResponseTopic {
-	node := f.o.Connect(leader)
-	defer node.Close()
-	ctx, cancel := clock.WithTimeout(ctx, f.o.Clock, f.o.Timeout)
-	defer cancel()
-	req := &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: topics}
-	res, err := coordinator.Call[*kmsg.OffsetForLeaderEpochResponse](ctx, node, req)
-	if err != nil {
-		f.o.Logger.Debug("group coordinator: commits are not checked for skipped records", "leader", leader, "err", err)
-		return nil
-	}
-	return res.Topics
 }

@@ -23,7 +23,6 @@ type topicView struct {
 	created      []createdTopic
 	createdSince int64
 	grown        []group.Growth // oldest first
-	hasDeleted   bool           // whether any topic was deleted
 }
 
 type createdTopic struct {
@@ -52,7 +51,6 @@ func (v *topicView) next(img *image.Image, d *image.Delta) *topicView {
 	}
 	n := *v
 	n.image = img
-	n.hasDeleted = n.hasDeleted || len(d.DeletedTopics()) > 0
 	changed := len(d.DeletedTopics()) > 0 || slices.ContainsFunc(d.ChangedBrokers(), func(id int32) bool {
 		return rackOf(d.Base(), id) != rackOf(img, id)
 	})
@@ -66,7 +64,7 @@ func (v *topicView) next(img *image.Image, d *image.Delta) *topicView {
 	if changed {
 		n.changedAt = max(img.Offset, v.changedAt+1)
 	}
-	n.grown = append(n.grown, findGrowths(img, d)...)
+	n.grown = append(n.grown, slices.DeleteFunc(findGrowths(img, d), isCreation)...)
 	n.grown = n.grown[max(len(n.grown)-maxGrowths, 0):]
 	if keep := max(minCreated, img.NumTopics()); len(n.created) > 2*keep {
 		drop := len(n.created) - keep

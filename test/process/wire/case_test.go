@@ -27,6 +27,9 @@ type testCase struct {
 	run  func(s *session)
 	// slow cases run with WEIR_FULL=1 only.
 	slow bool
+	// filled puts a record into each partition that the case creates. In an empty one, Weir would give a subscribed
+	// group a start, at a moment that varies.
+	filled bool
 	// weirOnly says why Apache Kafka is not asked.
 	weirOnly string
 	// kafkaOnly says why Weir is not asked.
@@ -98,6 +101,7 @@ func runCase(t *testing.T, n *node, c testCase) {
 		t.Skip("slow: WEIR_FULL=1 runs it")
 	}
 	s := newSession(t, n, c.name)
+	s.filled = c.filled
 	defer func() {
 		s.close()
 		if t.Failed() && !s.complete {
@@ -223,6 +227,8 @@ type session struct {
 	names *names
 	hide  map[string]bool
 	since time.Time
+	// filled is that of the case.
+	filled bool
 	// complete is set when the case ran to its end.
 	complete bool
 }
@@ -406,6 +412,9 @@ func (s *session) create(topic string, partitions int32, configs ...string) [16]
 	s.Helper()
 	id := s.createLed(topic, partitions, configs...)
 	s.awaitNextUpdate()
+	for p := int32(0); s.filled && p < partitions; p++ {
+		s.ask(produce(-1, part{topic: topic, n: p, records: plain(kv("a", "1"))}), 9)
+	}
 	return id
 }
 

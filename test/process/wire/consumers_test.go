@@ -24,11 +24,11 @@ func consumerCases() []testCase {
 		{name: "consumer-static", run: consumerStatic},
 		{name: "consumer-regex", run: consumerRegex},
 		{name: "consumer-regex-internal", run: subscribeToInternalTopic},
-		{name: "consumer-offsets", run: consumerOffsets},
+		{name: "consumer-offsets", run: consumerOffsets, filled: true},
 		{name: "consumer-assignors", run: consumerAssignors, differs: "uniform also balances along a chain of members"},
-		{name: "consumer-upgrade", run: consumerUpgrade},
+		{name: "consumer-upgrade", run: consumerUpgrade, filled: true},
 		{name: "consumer-downgrade", run: consumerDowngrade},
-		{name: "consumer-emptied", run: consumerEmptied},
+		{name: "consumer-emptied", run: consumerEmptied, filled: true},
 	}, append(consumerRuleCases(), streamsGroupCases()...)...)
 }
 

@@ -18,11 +18,11 @@ import (
 
 func groupAdminCases() []testCase {
 	return []testCase{
-		{name: "describe-groups", run: describeGroupsCase},
-		{name: "list-groups", run: listGroupsCase},
-		{name: "delete-groups", run: deleteGroupsCase},
+		{name: "describe-groups", run: describeGroupsCase, filled: true},
+		{name: "list-groups", run: listGroupsCase, filled: true},
+		{name: "delete-groups", run: deleteGroupsCase, filled: true},
 		{name: "delete-groups-messages", run: deleteGroupsMessages},
-		{name: "K28-consumer-offsets", run: consumerOffsetsRecords},
+		{name: "K28-consumer-offsets", run: consumerOffsetsRecords, filled: true},
 		{name: "group-configs", run: groupConfigs},
 		{name: "list-config-resources", run: listConfigResources},
 		{name: "group-waiting", run: waitingIsTold, slow: true, weirOnly: "the log and the metrics are ours"},

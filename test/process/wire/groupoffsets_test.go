@@ -9,15 +9,15 @@ import (
 
 func groupOffsetCases() []testCase {
 	return []testCase{
-		{name: "offset-commit-versions", run: commitVersions},
-		{name: "offset-commit-errors", run: commitErrors},
+		{name: "offset-commit-versions", run: commitVersions, filled: true},
+		{name: "offset-commit-errors", run: commitErrors, filled: true},
 		{name: "offset-commit-topic-ids", run: commitTopicIDs},
 		{name: "K27-offset-fetch", run: offsetFetchShapes},
-		{name: "offset-fetch-errors", run: offsetFetchErrors},
+		{name: "offset-fetch-errors", run: offsetFetchErrors, filled: true},
 		{name: "offset-fetch-topic-ids", run: offsetFetchTopicIDs},
-		{name: "offset-delete", run: offsetDelete},
+		{name: "offset-delete", run: offsetDelete, filled: true},
 		{name: "offsets-of-deleted-topics", run: offsetsOfDeletedTopics},
-		{name: "old-groups", run: oldGroups, weirOnly: notServed},
+		{name: "old-groups", run: oldGroups, filled: true, weirOnly: notServed},
 	}
 }
 

@@ -17,7 +17,7 @@ func groupCases() []testCase {
 		{name: "K25-first-join", run: firstJoin},
 		{name: "group-member-versions", run: memberVersions},
 		{name: "group-join-errors", run: joinErrors},
-		{name: "group-rebalance", run: rebalanceCase, differs: describesNoAssignments},
+		{name: "group-rebalance", run: rebalanceCase, filled: true, differs: describesNoAssignments},
 		{name: "group-sync-errors", run: syncErrors},
 		{name: "group-heartbeat-leave-errors", run: heartbeatAndLeaveErrors},
 		{name: "group-session-ends", run: sessionEnds},

@@ -12,7 +12,7 @@ func staticMemberCases() []testCase {
 		{name: "group-static-versions", run: staticVersions},
 		{name: "group-static-leader", run: staticLeader, differs: describesNoAssignments},
 		{name: "group-static-follower", run: staticFollower},
-		{name: "group-static-fenced", run: staticFenced},
+		{name: "group-static-fenced", run: staticFenced, filled: true},
 		{name: "group-static-rebalances", run: staticRebalances, differs: describesNoAssignments},
 		{name: "group-static-leave", run: staticLeave},
 	}

@@ -20,7 +20,7 @@ func shareGroupCases() []testCase {
 		{name: "sharegroup-errors", run: shareGroupErrors},
 		{name: "sharegroup-life", run: shareGroupLife},
 		{name: "sharegroup-interval", run: shareGroupInterval},
-		{name: "sharegroup-types", run: shareGroupTypes},
+		{name: "sharegroup-types", run: shareGroupTypes, filled: true},
 		{name: "sharegroup-offsets", run: shareGroupOffsets},
 	}
 }

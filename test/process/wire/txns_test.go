@@ -23,7 +23,7 @@ func txnCases() []testCase {
 		},
 		{name: "txn-offsets", run: txnOffsets},
 		{name: "txn-offsets-topic-ids", run: txnOffsetTopicIDs},
-		{name: "txn-offsets-members", run: txnOffsetMembers},
+		{name: "txn-offsets-members", run: txnOffsetMembers, filled: true},
 		{name: "txn-describe-list", run: txnDescribeList},
 		{name: "txn-markers", run: txnMarkers},
 		{name: "producer-rules", run: producerRules},

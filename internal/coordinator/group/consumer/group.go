@@ -94,6 +94,9 @@ func (g *Group) Member(id string) *Member {
 // Subscribed tells whether any member reads a topic.
 func (g *Group) Subscribed(topic string) bool { return g.names.Has(topic) }
 
+// Topics returns the names of the subscribed topics. The caller must not modify them.
+func (g *Group) Topics() []string { return g.names.Names() }
+
 // Target is what a member shall have.
 func (g *Group) Target(id string) assignor.Assignment {
 	a, _ := g.targets.Get(id)

@@ -59,19 +59,16 @@ func (l *ledger) attempted(partitions Partitions) bool {
 func (s *Step) begin(c *Change, l *ledger) {
 	s.writeLedger(l)
 	s.Change, s.Soft.change = c, c
-	if c.exclusive {
-		s.Soft.awaited = nil
-	}
 }
 
-// beginInitialization creates share state whose start offsets the partition leaders choose, except in added partitions
-// and awaited topics.
+// beginInitialization creates share state whose start offsets the partition leaders choose, except in the partitions
+// that were absent when the group subscribed.
 func (s *Step) beginInitialization(missing Partitions) {
 	c := &Change{}
 	for topic, ps := range missing.sorted() {
 		for _, p := range ps {
 			in := s.initAt(topic, p, sharestate.Unset)
-			if s.Soft.awaited[topic] || s.StartsAtZero != nil && s.StartsAtZero(topic, p) {
+			if s.StartsAtZero != nil && s.StartsAtZero(topic, p) {
 				in.StartOffset = 0
 			}
 			c.Initialize = append(c.Initialize, in)
@@ -329,9 +326,6 @@ func (s *Step) writeTombstones() {
 
 // ForgetTopics removes deleted topics from the ledger.
 func (s *Step) ForgetTopics(topics []uuid.UUID) {
-	for _, id := range topics {
-		delete(s.Soft.awaited, id)
-	}
 	if !slices.ContainsFunc(topics, s.Group.ledger.lists) {
 		return
 	}

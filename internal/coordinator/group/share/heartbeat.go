@@ -59,7 +59,6 @@ func (s *Step) Heartbeat(q *kmsg.ShareGroupHeartbeatRequest, from classic.Client
 	if err := s.admit(old, q); err != nil {
 		return nil, err
 	}
-	s.noteAwaited()
 	r := &kmsg.ShareGroupHeartbeatResponse{Version: q.Version, MemberID: &q.MemberID, MemberEpoch: q.MemberEpoch}
 	if q.MemberEpoch == leaveEpoch {
 		s.remove(q.MemberID, "leaves")
@@ -133,24 +132,6 @@ func (s *Step) updateMember(old *member, q *kmsg.ShareGroupHeartbeatRequest, fro
 	return resubscribed
 }
 
-// noteAwaited finds the topics that were created after a member had subscribed to them, and so have only new records.
-// The ledger lists any other from the subscription on. A mirror or a restored topic has old records.
-func (s *Step) noteAwaited() {
-	if s.Soft.checked == (inputs{s.Group.Epoch, s.Group.ledger, s.TopicsAt}) {
-		return
-	}
-	for _, name := range s.Group.names.Names() {
-		t, exists := s.Image.Topic(name)
-		if !exists || s.Group.ledger.lists(t.ID) || s.Image.Mirrors().Topic(t.ID) != nil {
-			continue
-		}
-		if s.Soft.awaited == nil {
-			s.Soft.awaited = map[uuid.UUID]bool{}
-		}
-		s.Soft.awaited[t.ID] = true
-	}
-}
-
 // checkTopics raises the group epoch if the targets are out of date, and returns the partitions to initialize now.
 // It takes constant time unless the group or some topic has changed.
 func (s *Step) checkTopics(resubscribed bool) (missing Partitions) {
@@ -169,7 +150,6 @@ func (s *Step) checkTopics(resubscribed bool) (missing Partitions) {
 	missing, ready := s.splitByState(topics)
 	s.Soft.uninitialized = len(missing) > 0
 	if !mayInitialize {
-		s.writeLedger(s.ledgerInitializing(missing)) // or they would look awaited
 		missing = nil
 	}
 	if resubscribed || hash != g.metadataHash || g.ledger.attempted(missing) || g.assignmentEpoch >= g.Epoch && !g.targeted().equal(ready) {
@@ -266,7 +246,6 @@ func (s *Step) StartSessions() {
 // Expire removes a member whose timer is due, unless it is gone already.
 func (s *Step) Expire(id string) {
 	if s.Group.member(id) != nil {
-		s.noteAwaited()
 		s.Notices = append(s.Notices, notice.New(notice.GroupMemberExpired, s.Group.ID, "member", id))
 		s.remove(id, "is removed: its session has expired")
 	}

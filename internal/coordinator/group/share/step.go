@@ -45,8 +45,7 @@ type Soft struct {
 	retryAt       time.Time // no initialization starts before
 	backoff       backoff.Delay[time.Duration]
 
-	restoredLosses int64              // see restoreState
-	awaited        map[uuid.UUID]bool // see noteAwaited
+	restoredLosses int64 // see restoreState
 }
 
 // inputs identifies all that a look at the subscribed topics depends on. Every change of a subscription raises the epoch.
@@ -66,7 +65,7 @@ type Step struct {
 	Hashes   *consumer.Hashes
 	Timers   *deadline.Queue[Timer]
 	Soft     *Soft
-	// StartsAtZero reports whether a partition is new in a topic that the group knows. It may be nil.
+	// StartsAtZero reports whether a partition was absent when the group subscribed. It may be nil.
 	StartsAtZero func(topic uuid.UUID, partition int32) bool
 	// Group is the working copy, with Records applied. It is nil once the group is deleted.
 	Group *Group

@@ -120,6 +120,14 @@ func (g *Group) Subscribed(topic string) bool {
 	return ok && g.Size() > 0
 }
 
+// Topics returns the names of the topology's topics, including changelogs. The caller must not modify them.
+func (g *Group) Topics() []string {
+	if g.topology == nil {
+		return nil
+	}
+	return g.topology.Topics
+}
+
 // KnownPartitions returns for how many partitions of a topic the targets were computed. It returns 0 while they are out
 // of date, because those of a removed member are then missing.
 func (g *Group) KnownPartitions(t *image.Topic) (count int32) {
