@@ -130,12 +130,14 @@ func TestWaitingShareFetchWakes(t *testing.T) {
 		}
 		waits(a, func() { r.append(0) }, "p0 0-0x1 [0]")
 		waits(b, func() { r.expectError(a.acknowledge(0, 0, share.Release), nil) }, "p0 0-0x2 [0]")
-		waits(a, b.close, "p0 0-0x3 [0]")
+		r.expectError(b.acknowledge(0, 0, share.Accept), nil)
+		waits(b, func() { r.append(0) }, "p0 1-1x1 [1]")
+		waits(a, b.close, "p0 1-1x2 [1]")
 		waits(a, func() { r.replica(0).Follow(2, 5, 5) }, "NOT_LEADER_FOR_PARTITION")
 		if hint := a.fetch(1).Topics[0].Partitions[0].CurrentLeader; hint.LeaderID != 2 || hint.LeaderEpoch != 5 {
 			r.Errorf("leader hint %+v", hint)
 		}
-		r.expectError(a.acknowledge(0, 0, share.Accept), kerr.NotLeaderForPartition)
+		r.expectError(a.acknowledge(1, 1, share.Accept), kerr.NotLeaderForPartition)
 		r.change(records.Versioned{Record: &records.RemoveTopicRecord{TopicID: rigTopic}})
 		r.expect(a.fetch(1), "UNKNOWN_TOPIC_ID")
 	})

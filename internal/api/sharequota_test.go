@@ -66,6 +66,7 @@ func TestThrottledShareFetchStillAcknowledgesAndStartsTheGroup(t *testing.T) {
 	shareTest(t, 2, 1, func(r *shareRig, a, _ *shareMember) {
 		r.quotas = quotaForAll(r.clock, quota.Fetch, 1)
 		r.store.starts[1] = -1
+		r.configure("share.auto.offset.reset", "latest")
 		r.expect(a.fetch(1, 0), "p0 0-0x1 [0]")
 		res := a.fetch(1, 1)
 		if r.expect(res, ""); res.ThrottleMillis != maxShareThrottleMs {

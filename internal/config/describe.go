@@ -88,14 +88,18 @@ func (e *Effective) DescribeGroup(overrides map[string]string) []Entry {
 		if set {
 			entry.Synonyms = append(entry.Synonyms, Synonym{Name: k.Name, Value: canonical(k, raw), Source: SourceGroup})
 		} else {
-			raw = e.groupValue(k)
+			raw, set = e.groupValue(k)
 		}
 		if len(k.Synonyms) > 0 {
 			entry.Synonyms = append(entry.Synonyms, e.brokerSynonyms(k.Synonyms[0])...)
 		} else {
 			entry.Synonyms = append(entry.Synonyms, Synonym{Name: k.Name, Value: k.Default, Source: SourceDefault})
 		}
-		out = append(out, entry.finish(canonical(k, raw)))
+		var value *string
+		if set {
+			value = canonical(k, raw)
+		}
+		out = append(out, entry.finish(value))
 	}
 	return append(out, unknownRows(overrides, ScopeGroup, SourceGroup)...)
 }

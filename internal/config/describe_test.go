@@ -68,6 +68,13 @@ func compareEntries(t *testing.T, file string, entries []Entry, complete bool) {
 		if name == KeyShareIsolation {
 			want[name] = strings.ReplaceAll(line, "read_uncommitted", "read_committed")
 		}
+		if name == KeyShareReset {
+			want[name] = strings.ReplaceAll(line, "latest", "earliest")
+		}
+		if strings.HasSuffix(name, KeyShareDeliveries) {
+			unset := strings.NewReplacer("\t5\t", "\t<null>\t", "group.share.delivery.count.limit=5@5", "")
+			want[name] = unset.Replace(line)
+		}
 		if name == KeyOffsetsRetention {
 			want[name] = strings.ReplaceAll(line, "10080", "2147483646")
 		}

@@ -282,7 +282,10 @@ func (e *Effective) ValidateGroup(overrides map[string]string) error {
 	for _, k := range Keys(ScopeGroup) {
 		raw, ok := overrides[k.Name]
 		if !ok {
-			raw = e.groupValue(k)
+			raw, ok = e.groupValue(k)
+		}
+		if !ok {
+			continue
 		}
 		v, f := k.parse(raw)
 		if f != nil && f.repeated == "" {
@@ -323,16 +326,20 @@ func (e *Effective) groupBounds(name string, n int64) string {
 	return ""
 }
 
-func (e *Effective) groupValue(k *Key) string {
+// groupValue returns what applies to a group that has not set a key, or false if the key then has no value.
+func (e *Effective) groupValue(k *Key) (string, bool) {
 	if k.Name == keyStreamsAssignor {
-		return streamsAssignor
+		return streamsAssignor, true
 	}
 	for _, s := range k.Synonyms {
 		if v, ok := e.Value(s); ok {
-			return v
+			return v, true
 		}
 	}
-	return *k.Default
+	if k.Default == nil {
+		return "", false
+	}
+	return *k.Default, true
 }
 
 // AlterList computes the value that an APPEND or SUBTRACT of IncrementalAlterConfigs stores: current (nil: not set, the

@@ -87,6 +87,9 @@ type Group struct {
 // Group puts a group's overrides, image.Configs(image.ResourceGroup, id), over the broker's settings.
 func (e *Effective) Group(overrides map[string]string) Group { return Group{e, overrides} }
 
+// HasValue reports whether a group key has a value: the group's, the broker's or a default.
+func (g Group) HasValue(key string) bool { return !g.Broker.groupSetting(key, g.overrides).null }
+
 // Int returns the value of an INT group key.
 func (g Group) Int(key string) int32 { return int32(g.Broker.groupSetting(key, g.overrides).n) }
 

@@ -136,6 +136,7 @@ func (r resolved) between(key, low, high string) string {
 	switch n := r.Int(key); {
 	case r.Int(low) > r.Int(high):
 		return high + " must be greater than or equal to " + low
+	case r.values[key].null:
 	case n < r.Int(low):
 		return key + " must be greater than or equal to " + low
 	case n > r.Int(high):

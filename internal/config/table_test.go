@@ -39,7 +39,7 @@ func TestTableEqualsReference(t *testing.T) {
 		def := "null"
 		if k.Required {
 			def = "(required)"
-		} else if k.Default != nil {
+		} else if k.KafkaDefault() != nil {
 			def = *k.KafkaDefault()
 		}
 		want := strings.TrimPrefix(f[2], "class ")

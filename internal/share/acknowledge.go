@@ -2,6 +2,7 @@ package share
 
 import (
 	"math"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -102,8 +103,8 @@ func (p *Partition) Acknowledge(member string, acks []Ack, l Limits, now int64) 
 		}
 	}
 	for i := range changes {
-		if changes[i].state == acquired {
-			p.expiry = min(p.expiry, changes[i].deadline) // the lock duration may have been lowered
+		if changes[i].deadline != 0 {
+			p.expiry = min(p.expiry, changes[i].deadline) // a pause, or a lock whose duration may have been lowered
 		}
 	}
 	p.overlay(changes)
@@ -118,7 +119,7 @@ func (p *Partition) acknowledged(s status, member string, kind int8, l Limits, n
 	case Accept:
 		next.state = accepted
 	case Release:
-		next = released(s, l)
+		next = released(s, l, now)
 	case Reject:
 		next = givenUp(s, CauseRejected, l)
 	}
@@ -139,11 +140,44 @@ func (p *Partition) acknowledged(s status, member string, kind int8, l Limits, n
 	return next, nil
 }
 
-func released(s status, l Limits) status {
-	if s.count >= l.Deliveries {
+// The pause before the third delivery, which doubles with each further one.
+const (
+	firstPauseMs = 500
+	maxPauseMs   = 30_000
+)
+
+// released returns the status of a record whose delivery has failed. The first redelivery is immediate, because one
+// failure is ordinary. So is one after an expired lock, which was a pause itself.
+func released(s status, l Limits, now int64) status {
+	if l.Deliveries > 0 && s.count >= l.Deliveries {
 		return givenUp(s, CauseExhausted, l)
 	}
-	return status{state: available, count: s.count, unit: s.unit}
+	next := status{state: available, count: s.count, unit: s.unit}
+	if s.count > 1 && now < s.deadline {
+		const maxDoublings = 16
+		next.deadline = now + min(firstPauseMs<<min(s.count-2, maxDoublings), int64(maxPauseMs))
+	}
+	return next
+}
+
+// Failing is a record that is delivered again and again.
+type Failing struct {
+	Offset int64
+	Count  int16 // deliveries
+}
+
+// FindFailing returns the record that holds the start offset back, if it keeps failing and no limit will end that.
+// Otherwise it returns the zero value.
+func (p *Partition) FindFailing(l Limits) Failing {
+	i := slices.IndexFunc(p.spans, func(s span) bool { return !s.state.final() })
+	if l.Deliveries > 0 || i < 0 {
+		return Failing{}
+	}
+	s := &p.spans[i]
+	if s.state == available && s.count >= UsualDeliveries || s.state == acquired && s.count > UsualDeliveries {
+		return Failing{s.first, s.count}
+	}
+	return Failing{}
 }
 
 // Exhausted describes records that were given up at the delivery limit.
@@ -170,34 +204,40 @@ func (p *Partition) TakeExhausted() (e Exhausted) {
 }
 
 // ReleaseMember releases all records that a member holds.
-func (p *Partition) ReleaseMember(member string, l Limits) {
-	p.releaseWhere(l, func(s *span) bool { return s.member == member })
+func (p *Partition) ReleaseMember(member string, l Limits, now int64) {
+	p.releaseWhere(l, now, func(s *span) bool { return s.member == member })
 }
 
-// Expire releases the records whose locks have ended, and returns their number.
+// Expire releases the records whose locks have ended, and returns their number. It also ends the pauses that
+// are over.
 func (p *Partition) Expire(l Limits, now int64) int64 {
 	if now < p.expiry {
 		return 0
 	}
-	return p.releaseWhere(l, func(s *span) bool { return s.deadline <= now })
+	return p.releaseWhere(l, now, func(s *span) bool { return s.deadline <= now })
 }
 
 // Expiry returns when Expire should be called next, or Never.
 func (p *Partition) Expiry() int64 { return p.expiry }
 
-func (p *Partition) releaseWhere(l Limits, ended func(*span) bool) (records int64) {
+func (p *Partition) releaseWhere(l Limits, now int64, ended func(*span) bool) (records int64) {
 	changes := p.changes
 	p.expiry = Never
 	for i := range p.spans {
-		switch s := &p.spans[i]; {
-		case s.state != acquired:
-		case ended(s):
-			next := span{s.first, s.last, released(s.status, l)}
+		s := &p.spans[i]
+		next := *s
+		switch {
+		case s.state == acquired && ended(s):
+			next.status = released(s.status, l, now)
 			next.pending = p.markDirty()
 			p.exhausted.note(next)
 			changes, records = append(changes, next), records+s.size()
-		default:
-			p.expiry = min(p.expiry, s.deadline)
+		case s.state == available && s.deadline != 0 && s.deadline <= now:
+			next.deadline = 0
+			changes = append(changes, next)
+		}
+		if next.deadline != 0 {
+			p.expiry = min(p.expiry, next.deadline)
 		}
 	}
 	p.overlay(changes)

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"math"
 
 	"weir/internal/coordinator/sharestate"
@@ -162,7 +163,10 @@ func (a *acquisition) take(s span, boundary bool) {
 		a.room -= n
 	}
 	a.Records -= n
-	s.state, s.count, s.member, s.deadline = acquired, min(s.count, math.MaxInt16-1)+1, a.Member, a.now+a.limits.LockMs
+	s.state, s.member, s.deadline = acquired, a.Member, a.now+a.limits.LockMs
+	if s.count < maxCount {
+		s.count++
+	}
 	a.p.expiry = min(a.p.expiry, s.deadline)
 
 	var previous *Acquired
@@ -187,7 +191,8 @@ func (a *acquisition) take(s span, boundary bool) {
 // allowed returns how many records from the beginning of s the claim may have.
 //
 // A record that crashes its consumer would take all that are delivered with it to their limit. So from half the limit on
-// every further delivery is half as large, and the last one is of a single record.
+// every further delivery is half as large, and the last one is of a single record. Without a limit, the
+// others would never be finished, so the record is singled out as under the usual one.
 func (a *acquisition) allowed(s *span) int64 {
 	if a.finished {
 		return 0
@@ -199,8 +204,9 @@ func (a *acquisition) allowed(s *span) int64 {
 	if s.first >= a.p.end() {
 		n = min(n, a.room+a.excess)
 	}
-	threshold := max(2, (a.limits.Deliveries+1)/2)
-	lastChance := a.limits.Deliveries > 2 && s.count >= a.limits.Deliveries-1
+	limit := cmp.Or(a.limits.Deliveries, UsualDeliveries)
+	threshold := max(2, (limit+1)/2)
+	lastChance := limit > 2 && s.count >= limit-1
 	suspect := lastChance || s.count >= threshold
 	switch {
 	case n <= 0, a.quota == 0 && !suspect:

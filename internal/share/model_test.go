@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -43,6 +44,7 @@ type record struct {
 	count     int16
 	holder    string
 	deadline  int64
+	pausedTo  int64
 	done      bool
 	pending   bool // changed since the last write began
 	writing   bool // changed before the write that is not confirmed
@@ -67,6 +69,9 @@ type world struct {
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{T: t, rand: rand.New(rand.NewPCG(seed, 1)), store: modelStore{start: -1, offsets: map[int64]sharestate.Batch{}}}
 	w.limits = Limits{LockMs: 100, Deliveries: int16(2 + w.rand.IntN(6)), Locks: int64(5 + w.rand.IntN(60)), Renew: true}
+	if seed%4 == 0 {
+		w.limits.Deliveries = 0
+	}
 	for len(w.records) < 300 {
 		if w.rand.IntN(8) == 0 {
 			w.records = append(w.records, make([]record, 1+w.rand.IntN(20))...)
@@ -140,6 +145,9 @@ func (w *world) fetch(member string) {
 			if !taken[o] || !r.exists || r.done || r.holder != "" || r.pending || r.writing || o < w.logStart || a.Count != r.count+1 {
 				w.Fatalf("offset %d was delivered with count %d in state %+v", o, a.Count, *r)
 			}
+			if w.now < r.pausedTo {
+				w.Fatalf("offset %d was delivered at %d in state %+v", o, w.now, *r)
+			}
 			r.holder, r.count, r.deadline = member, a.Count, w.now+w.limits.LockMs
 			got++
 		}
@@ -154,7 +162,11 @@ func (w *world) fetch(member string) {
 
 func (w *world) settle(r *record, kind int8) {
 	r.holder, r.pending = "", true
-	r.done, r.accepted = kind != Release || r.count >= w.limits.Deliveries, kind == Accept
+	isExhausted := w.limits.Deliveries > 0 && r.count >= w.limits.Deliveries
+	r.done, r.accepted = kind != Release || isExhausted, kind == Accept
+	if r.count > 1 && w.now < r.deadline {
+		r.pausedTo = w.now + firstPauseMs
+	}
 }
 
 // acknowledge sends a range that the member holds, or now and then one that reaches into records that are available.
@@ -255,12 +267,15 @@ func (w *world) step() {
 	case n < 87:
 		w.write(w.rand.IntN(10))
 	case n < 92:
+		if w.rand.IntN(10) == 0 {
+			w.now += 2 * firstPauseMs
+		}
 		if w.now += w.rand.Int64N(60); w.rand.IntN(4) > 0 {
 			w.expire()
 		}
 	case n < 94:
 		member := w.member()
-		w.p.ReleaseMember(member, w.limits)
+		w.p.ReleaseMember(member, w.limits, w.now)
 		w.release(func(r *record) bool { return r.holder == member })
 	case n < 98 && len(w.delayed) > 0:
 		w.store.write(w.delayed[w.rand.IntN(len(w.delayed))])
@@ -282,9 +297,10 @@ func (w *world) checkSpans() {
 			w.Fatalf("spans from %d are not contiguous and joined: %+v", w.p.start, w.p.spans)
 		}
 		if next = s.last + 1; s.state == acquired {
-			if held += s.size(); s.deadline < w.p.Expiry() {
-				w.Fatalf("%+v expires before %d", s, w.p.Expiry())
-			}
+			held += s.size()
+		}
+		if s.deadline != 0 && s.deadline < w.p.Expiry() {
+			w.Fatalf("%+v expires before %d", s, w.p.Expiry())
 		}
 	}
 	if held >= w.limits.Locks+maxModelBatch {
@@ -304,6 +320,7 @@ func TestPartitionAgreesWithModel(t *testing.T) {
 				w.checkSpans()
 			}
 			// With members that never acknowledge, every record must be delivered up to its limit.
+			w.limits.Deliveries = cmp.Or(w.limits.Deliveries, UsualDeliveries)
 			for rounds := 0; w.store.start < int64(len(w.records)); rounds++ {
 				if rounds > 5000 {
 					t.Fatalf("delivery is stuck at %d: %+v", w.p.start, w.p.spans)

@@ -9,12 +9,20 @@ import (
 // Limits are the settings of a group that bound delivery. They may differ from call to call.
 type Limits struct {
 	LockMs     int64
-	Deliveries int16
+	Deliveries int16 // 0: a record is never given up
 	Locks      int64 // offsets between the start offset and the highest one delivered
 	Renew      bool
 	// DeadLetters says that rejected and exhausted records go to a dead-letter queue.
 	DeadLetters bool
 }
+
+// UsualDeliveries is the limit of a group that has a dead-letter queue and has set none. Without any limit, a record
+// counts as failing after as many deliveries.
+const UsualDeliveries = 5
+
+// maxCount is where the delivery count stops rising. It leaves Apache Kafka, which may load the state, room to count
+// one more delivery in 16 bits.
+const maxCount = math.MaxInt16 - 1
 
 type state uint8
 
@@ -42,7 +50,7 @@ type status struct {
 	cause    Cause  // while it is archiving
 	count    int16  // deliveries
 	member   string // who holds the lock, or made the pending acknowledgement
-	deadline int64  // of the lock
+	deadline int64  // of the lock, or of an available record's pause
 	pending  uint64 // the first write that contains this status; 0 once one is confirmed
 	unit     unit
 }
@@ -55,21 +63,21 @@ type unit struct {
 
 func (s *span) size() int64 { return s.last - s.first + 1 }
 
-func (s *span) deliverable() bool { return s.state == available && s.pending == 0 }
+func (s *span) deliverable() bool { return s.state == available && s.pending == 0 && s.deadline == 0 }
 
 // within returns the part of s between two offsets.
 func (s *span) within(first, last int64) span {
 	return span{max(s.first, first), min(s.last, last), s.status}
 }
 
-// Never is the expiry time of a partition without locks.
+// Never is the expiry time of a partition without locks and pauses.
 const Never = math.MaxInt64
 
 // Partition is the delivery state of one share partition. Times are monotonic milliseconds.
 type Partition struct {
 	start  int64
 	spans  []span // contiguous from start on; later offsets have never been delivered
-	expiry int64  // no lock expires earlier
+	expiry int64  // no lock or pause ends earlier
 
 	stateEpoch  int32
 	storedStart int64  // as last read or confirmed

@@ -75,6 +75,7 @@ func TestRedeliveriesShrinkTowardsTheLimit(t *testing.T) {
 		got := take(p, Claim{Member: "a", Records: 512}, 512, l)
 		sizes = append(sizes, got[0].Last+1)
 		mustAck(t, p, 0, got[len(got)-1].Last, l, Release)
+		p.Expire(l, maxPauseMs)
 	}
 	if want := []int64{512, 512, 512, 512, 512, 256, 128, 64, 32, 1}; !slices.Equal(sizes, want) {
 		t.Errorf("deliveries of %v records, want %v", sizes, want)
@@ -181,7 +182,7 @@ func TestSuspendedRecordsOutlastTheirLockAndSession(t *testing.T) {
 	p, c := loaded(t, 0), Claim{Member: "a", Records: 10}
 	c.Acquired = take(p, c, 10, defaults)
 	p.Suspend(&c)
-	p.ReleaseMember("a", defaults)
+	p.ReleaseMember("a", defaults, 0)
 	if p.Expire(defaults, defaults.LockMs); p.NeedsWrite() {
 		t.Fatal("a delivery was counted")
 	}

@@ -14,7 +14,12 @@ func (p *Partition) Resume(c *Claim, l Limits, now int64) {
 
 // Withdraw makes the records of a suspended claim available, as if they had not been acquired.
 func (p *Partition) Withdraw(c *Claim) {
-	p.changeClaimed(c, "", func(s *status) { *s = status{state: available, count: s.count - 1, unit: s.unit} })
+	p.changeClaimed(c, "", func(s *status) {
+		*s = status{state: available, count: s.count, unit: s.unit}
+		if s.count < maxCount { // a count that has stopped rising would fall below the stored one
+			s.count--
+		}
+	})
 }
 
 // changeClaimed changes the records that are still in the delivery that a claim began, and locked for holder.

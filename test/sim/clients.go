@@ -96,7 +96,7 @@ func (a *admin) step() {
 	case !w.set.Storage && img.NextProducerID() <= 0: // the producers take their ids from the first block
 		req = &kmsg.AllocateProducerIDsRequest{BrokerID: n.id, BrokerEpoch: n.member.Epoch()}
 	case w.set.Shares && len(img.Configs(image.ResourceGroup, shareGroup)) == 0:
-		req = w.configureShareGroup("earliest")
+		req = w.configureShareGroup("")
 	default:
 		if _, ok := img.Topic(w.topics()[0]); ok {
 			return

@@ -16,6 +16,7 @@ import (
 // deliveries checks the promises of a share group. It looks at requests and responses at the brokers, since either can be lost.
 //
 //   - The start offset passes a record only after a member has accepted or rejected it, or its last delivery, or its deletion.
+//     Without a limit or a dead-letter queue, no delivery is the last one.
 //   - A delivery count is never above the limit or the number of real deliveries, and rises within a leader epoch.
 //   - A locked record goes to nobody else within a leader epoch.
 //   - A record whose accept or reject was confirmed is not delivered again. An earlier leader that has not yet learned
@@ -200,9 +201,12 @@ func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseT
 			if r.epoch >= 0 && r.epoch < epoch {
 				d.w.count.ShareMoved++
 			}
-			if !r.exhausted && int(a.DeliveryCount) == d.w.set.Deliveries {
+			if !r.exhausted && int(a.DeliveryCount) == d.w.set.deliveryLimit() {
 				r.exhausted = true
 				d.w.count.ShareExhausted++
+			}
+			if a.DeliveryCount > share.UsualDeliveries {
+				d.w.count.Events.add("deliveries beyond the usual limit")
 			}
 			if r.epoch <= epoch { // the product counts whole milliseconds
 				r.epoch, r.count, r.holder, r.lockedUntil = epoch, a.DeliveryCount, member, now.Add((shareLockMs-1)*time.Millisecond)
@@ -221,7 +225,7 @@ func (d *deliveries) checkDelivery(r *shared, count int16, epoch int32, arrived 
 		return fmt.Errorf("an accept or reject was confirmed in epoch %d", r.confirmed)
 	case !r.letter.writtenAt.IsZero() && !d.stateLostSince(r.firstFetch) && isTooOld(r.letter.writtenAt):
 		return errors.New("it is in the dead-letter queue")
-	case int(count) > min(r.times, d.w.set.Deliveries), count < 1, remembered && count <= r.count:
+	case int(count) > min(r.times, d.w.set.deliveryLimit()), count < 1, remembered && count <= r.count:
 		return fmt.Errorf("it has the count %d at delivery %d, after %d in epoch %d", count, r.times, r.count, r.epoch)
 	case remembered && r.holder != "" && d.w.clock.Now().Before(r.lockedUntil):
 		return fmt.Errorf("%s holds it", r.holder)

@@ -59,7 +59,7 @@ type Settings struct {
 	Unclean       uncleanTopics
 
 	Shares        bool // a share group reads, too
-	Deliveries    int  // its delivery limit
+	Deliveries    int  // its delivery limit; 0 if none is set
 	DeadLetters   bool // the share group has a dead-letter queue
 	ResetLatest   bool // share.auto.offset.reset becomes latest once the group has begun
 	SnapshotEvery int  // updates between two snapshots of a share partition

@@ -133,7 +133,7 @@ func (c *sharer) poll(to, partition int32) {
 		for _, p := range t.Partitions {
 			for _, a := range p.AcquiredRecords {
 				for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
-					c.decide(s.unacked[p.Partition], offset)
+					c.decide(s.unacked[p.Partition], offset, a.DeliveryCount)
 				}
 			}
 		}
@@ -144,9 +144,11 @@ func (c *sharer) poll(to, partition int32) {
 	}
 }
 
-func (c *sharer) decide(acks map[int64]int8, offset int64) {
+func (c *sharer) decide(acks map[int64]int8, offset int64, count int16) {
+	// Some records are not processed until they have reached the usual limit.
+	isHard := offset%17 == 5 && count <= share.UsualDeliveries
 	switch n := c.w.dice.IntN(40); {
-	case offset%17 == 5, n < 5: // some records are never processed, and so reach the delivery limit
+	case isHard, n < 5 && count <= share.UsualDeliveries:
 		acks[offset] = share.Release
 	case n < 10:
 		acks[offset] = share.Reject

@@ -2,12 +2,14 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/rng"
 	"weir/internal/metadata/image"
+	"weir/internal/share"
 )
 
 const (
@@ -22,17 +24,38 @@ func (s *Settings) drawShares(d *rng.Source) {
 	}
 	s.Shares, s.Deliveries, s.SnapshotEvery = true, 2+d.IntN(4), []int{0, 3, 500}[d.IntN(3)]
 	s.DeadLetters, s.ResetLatest = d.IntN(3) > 0, d.IntN(2) == 0
+	if s.Deliveries == share.UsualDeliveries || !s.DeadLetters && s.Deliveries%2 == 1 {
+		s.Deliveries = 0
+	}
 	s.Producers, s.Length = 1, 2500*time.Millisecond
 	s.FaultEvery, s.DelayMs = time.Duration(200+100*d.IntN(3))*time.Millisecond, min(s.DelayMs, 5)
+}
+
+// deliveryLimit returns after how many deliveries a record may be given up.
+func (s Settings) deliveryLimit() int {
+	switch {
+	case s.Deliveries > 0:
+		return s.Deliveries
+	case s.DeadLetters:
+		return share.UsualDeliveries
+	}
+	return math.MaxInt
 }
 
 // coordinated reports whether the run has clients of coordinators.
 func (s Settings) coordinated() bool { return s.Workers || s.Shares }
 
-// configureShareGroup comes before the topics in the metadata log, so that every leader knows it.
+// configureShareGroup comes before the topics in the metadata log, so that every leader knows it. An empty reset
+// leaves the default.
 func (w *World) configureShareGroup(reset string) kmsg.Request {
 	r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(image.ResourceGroup), ResourceName: shareGroup}
-	configs := [][2]string{{"share.auto.offset.reset", reset}, {"share.delivery.count.limit", fmt.Sprint(w.set.Deliveries)}}
+	configs := [][2]string{{"share.renew.acknowledge.enable", "true"}}
+	if reset != "" {
+		configs = append(configs, [2]string{"share.auto.offset.reset", reset})
+	}
+	if w.set.Deliveries > 0 {
+		configs = append(configs, [2]string{"share.delivery.count.limit", fmt.Sprint(w.set.Deliveries)})
+	}
 	if w.set.DeadLetters {
 		configs = append(configs, [2]string{"errors.deadletterqueue.topic.name", queueTopic},
 			[2]string{"errors.deadletterqueue.copy.record.enable", "true"})

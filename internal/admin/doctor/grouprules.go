@@ -96,8 +96,14 @@ var groupRules = []noticeRule{
 		fix:    "find out why its members release them or let their locks expire; the records stay in the topic, where a consumer can read them",
 	},
 	{
+		kind: notice.ShareRecordFails, severity: Risk, title: "a record holds up a partition of share group %s",
+		effect: "it is delivered again and again, and the partition pauses after share.partition.max.record.locks more",
+		fix: "find out why the members release it or let its lock expire; to pass over such records, reject them, " +
+			"or set the group's errors.deadletterqueue.topic.name or share.delivery.count.limit",
+	},
+	{
 		kind: notice.ShareLocksExpired, least: repeated, title: "share group %s lets its locks expire",
-		effect: "the records are delivered again, until they reach the delivery limit",
+		effect: "the records are delivered again, which counts towards any delivery limit",
 		fix:    "lower the client's max.poll.records, or raise the group's share.record.lock.duration.ms",
 	},
 	{

@@ -29,6 +29,7 @@ const (
 	GroupPositionKept     Kind = "group_position_kept"
 	GroupSkipped          Kind = "group_skipped"
 	ShareDeliveryLimit    Kind = "share_delivery_limit"
+	ShareRecordFails      Kind = "share_record_fails"
 	ShareLocksExpired     Kind = "share_locks_expired"
 	ShareRecordsSkipped   Kind = "share_records_skipped"
 	DeadLettersWaiting    Kind = "dead_letters_waiting"
@@ -175,6 +176,7 @@ var specs = map[Kind]spec{
 	GroupPositionLowered:  {scope: Group, message: "a position in the lost tail of a log was lowered", level: slog.LevelWarn, everyLine: true},
 	GroupSkipped:          {scope: Group, message: "an offset moved from below the log start to near the end"},
 	ShareDeliveryLimit:    warning(Group, "Records reached the delivery limit and are given up"),
+	ShareRecordFails:      warning(Group, "a record fails in every delivery, and holds up its partition"),
 	ShareLocksExpired:     routine(Group, "records were not acknowledged before their locks expired"),
 	ShareRecordsSkipped:   warning(Group, "records were deleted before a share group had finished them"),
 	DeadLettersWaiting:    warning(Group, "records cannot be written to the dead-letter queue: retrying"),

@@ -8,7 +8,7 @@
 //	queue.go     one share partition: package share joined with a replica
 //	read.go      from the log to acquired records
 //	store.go     the goroutine that loads, stores and expires
-//	exhausted.go reports records that reached the delivery limit
+//	exhausted.go reports records that reached the delivery limit, or keep failing without one
 //
 // Dead-letter queues (KIP-1191):
 //
@@ -233,10 +233,14 @@ func (s *settings) refresh(m *Manager, group string) {
 }
 
 func (s *settings) limits() share.Limits {
-	return share.Limits{
+	l := share.Limits{
 		LockMs: s.LockDuration.Milliseconds(), Deliveries: s.DeliveryLimit, Locks: int64(s.MaxLocks), Renew: s.RenewEnabled,
 		DeadLetters: s.queuesEnabled && s.Queue != "",
 	}
+	if l.Deliveries == 0 && l.DeadLetters {
+		l.Deliveries = share.UsualDeliveries
+	}
+	return l
 }
 
 // Stats are a manager's gauges and counters.

@@ -17,6 +17,18 @@ func (q *queue) reportExhausted(e share.Exhausted) {
 	}
 }
 
+// reportFailing names a record that holds up the partition, at each of its deliveries, and withdraws that in the end.
+func (q *queue) reportFailing(f share.Failing) {
+	switch {
+	case f == q.failing:
+	case f == share.Failing{}:
+		notice.Forget(q.m.o.Logger, notice.ShareRecordFails, q.key.Group)
+	default:
+		q.report(notice.ShareRecordFails, "offset", f.Offset, "deliveries", f.Count)
+	}
+	q.failing = f
+}
+
 func (q *queue) report(kind notice.Kind, attrs ...any) {
 	notice.Report(q.m.o.Logger, kind, q.key.Group, append([]any{"topic", q.replica.Topic(), "partition", q.key.Partition}, attrs...)...)
 }

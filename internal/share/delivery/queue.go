@@ -26,6 +26,7 @@ type queue struct {
 	cancel   context.CancelFunc
 	work     chan struct{}          // wakes the goroutine
 	settings settings               // the goroutine's
+	failing  share.Failing          // the goroutine's: as last reported or loaded
 	results  chan sharestate.Result // of the call to the store that the goroutine waits for
 
 	// reader lets one fetch at a time read and acquire, so that two do not read the same batches.
@@ -155,7 +156,7 @@ func (q *queue) release(member string, l share.Limits) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.core != nil {
-		q.core.ReleaseMember(member, l)
+		q.core.ReleaseMember(member, l, q.now())
 		q.scheduleLocked()
 	}
 }

@@ -27,7 +27,7 @@ const (
 type groupSettings struct {
 	LockDuration  time.Duration // share.record.lock.duration.ms
 	Heartbeat     time.Duration // share.heartbeat.interval.ms
-	DeliveryLimit int16         // share.delivery.count.limit
+	DeliveryLimit int16         // share.delivery.count.limit; 0 if nobody has set it
 	MaxLocks      int           // share.partition.max.record.locks
 	RenewEnabled  bool          // share.renew.acknowledge.enable
 	ReadCommitted bool          // share.isolation.level
@@ -41,14 +41,16 @@ func groupSettingsOf(c config.Group) groupSettings {
 	g := groupSettings{
 		LockDuration:  c.Millis("share.record.lock.duration.ms"),
 		Heartbeat:     c.Millis("share.heartbeat.interval.ms"),
-		DeliveryLimit: int16(c.Int("share.delivery.count.limit")),
 		MaxLocks:      int(c.Int("share.partition.max.record.locks")),
 		RenewEnabled:  c.Bool("share.renew.acknowledge.enable"),
 		ReadCommitted: c.String(config.KeyShareIsolation) == "read_committed",
 		Queue:         strings.TrimSpace(c.String(queueKey)),
 		CopyRecords:   c.Bool("errors.deadletterqueue.copy.record.enable"),
 	}
-	reset := c.String("share.auto.offset.reset")
+	if c.HasValue(config.KeyShareDeliveries) {
+		g.DeliveryLimit = int16(c.Int(config.KeyShareDeliveries))
+	}
+	reset := c.String(config.KeyShareReset)
 	if text, ok := strings.CutPrefix(reset, "by_duration:"); ok {
 		g.Reset = resetByDuration
 		g.ResetAge, _ = config.ParseISODuration(text) // c returns only valid values

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,6 +138,7 @@ func (q *queue) load() bool {
 		q.reportDiscardedLocked(nil)
 		q.dropLocked(kerr.NotLeaderForPartition)
 		q.core = core
+		q.failing = cmp.Or(core.FindFailing(q.settings.limits()), q.failing)
 	}
 	q.loaded, q.verifiedAt, q.resuming = q.loadsBegun, q.now(), false
 	return true
@@ -173,10 +175,11 @@ func (q *queue) resetOffset() (int64, error) {
 	return latest, err
 }
 
-// store expires locks and writes what is pending, and reports false after a failure.
+// store ends locks and pauses, and writes what is pending, and reports false after a failure.
 func (q *queue) store() bool {
 	q.mu.Lock()
-	if q.core != nil {
+	if q.core != nil && q.core.Expiry() <= q.now() {
+		q.notifyLocked() // a pause may end, which needs no write
 		if n := q.core.Expire(q.settings.limits(), q.now()); n > 0 {
 			q.expired += n
 			q.report(notice.ShareLocksExpired, "records", n, "setting", "share.record.lock.duration.ms")
@@ -192,9 +195,11 @@ func (q *queue) store() bool {
 		return true
 	}
 	u, waiting, exhausted := q.core.BeginWrite(), q.next, q.core.TakeExhausted()
+	failing := q.core.FindFailing(q.settings.limits())
 	q.next, q.writtenAt = nil, q.now()
 	q.mu.Unlock()
 	q.reportExhausted(exhausted)
+	q.reportFailing(failing)
 	q.reportDisabledQueue()
 
 	u.Key, u.LeaderEpoch = q.key, q.epoch.Load()

@@ -45,7 +45,6 @@ func TestShareConsumerDoesNotFetchAhead(t *testing.T) {
 		"again":  {{"--release --max-messages 6", "1a 1b 1c 2a 2b 2c", ""}, {"--max-messages 3", "3a 3b 3c", ""}},
 		"part":   {{"--max-messages 1", "1a", "released 2 of"}, {"--max-messages 2", "2b 2c", ""}},
 	} {
-		run("", "configs --alter --add-config share.auto.offset.reset=earliest --group "+group)
 		for _, step := range steps {
 			out := run("", "console-share-consumer --topic jobs --timeout-ms 20000 --formatter-property print.delivery=true --group "+
 				group+" "+step.flags)

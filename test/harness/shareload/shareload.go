@@ -30,7 +30,7 @@ const (
 	Partitions = 3
 
 	members       = 3
-	deliveryLimit = 5 // the broker's default
+	deliveryLimit = 5
 	lockDuration  = 3 * time.Second
 	timeout       = 3 * testnode.Patience
 )
@@ -90,9 +90,9 @@ func StartAs(t *testing.T, c *testnode.Cluster, user string, pace time.Duration,
 	return l
 }
 
-// prepare sets the group's start before it creates the topic, so that every leader knows that setting.
+// prepare sets the group's delivery limit before it creates the topic, so that every leader knows that setting.
 func (l *Load) prepare(ctx context.Context) error {
-	if err := l.configureGroup(ctx, "share.auto.offset.reset", "earliest"); err != nil {
+	if err := l.configureGroup(ctx, "share.delivery.count.limit", strconv.Itoa(deliveryLimit)); err != nil {
 		return err
 	}
 	return l.createTopic(ctx, Topic, nil)

@@ -1,29 +1,67 @@
 package testnode
 
-import "regexp"
+import (
+	"regexp"
+	"slices"
+)
 
-// isolationDefaults match Weir's default of share.isolation.level. The value stands between their two groups.
-var isolationDefaults = []*regexp.Regexp{
-	regexp.MustCompile(`(share\.isolation\.level" Value=")read_committed("[^\n]* Source=5\b|" Source=5\b)`),
-	regexp.MustCompile(`(level=)read_committed( sensitive=false synonyms=\{DEFAULT_CONFIG:share\.isolation\.level=)`),
-	regexp.MustCompile(`( )read_committed( \(DEFAULT_CONFIG, type 2\) DEFAULT_CONFIG:share\.isolation\.level=)`),
-	regexp.MustCompile(`(DEFAULT_CONFIG:share\.isolation\.level=)read_committed(\b)`),
+// rewrite turns one way of showing Weir's default into Apache Kafka's.
+type rewrite struct {
+	weir  *regexp.Regexp
+	kafka string
 }
 
-// offsetsDefaults match the default of offsets.retention.minutes.
-var offsetsDefaults = []*regexp.Regexp{
-	regexp.MustCompile(`(offsets\.retention\.minutes" Value=")2147483646("[^\n]* Source=5\b|" Source=5\b)`),
-	regexp.MustCompile(`(minutes=)2147483646( sensitive=false synonyms=\{DEFAULT_CONFIG:offsets\.retention\.)`),
-	regexp.MustCompile(`(DEFAULT_CONFIG:offsets\.retention\.minutes=)2147483646(\b)`),
-}
+var defaultRewrites = slices.Concat(
+	listRewrites("share.isolation.level", "read_committed", "read_uncommitted"),
+	listRewrites("share.auto.offset.reset", "earliest", "latest"),
+	listRewrites("offsets.retention.minutes", "2147483646", "10080"),
+	deliveryLimitRewrites,
+)
 
-// ShowKafkasDefaults rewrites those defaults, so that Weir's output can be compared with Apache Kafka's.
-func ShowKafkasDefaults(output string) string {
-	for _, pattern := range isolationDefaults {
-		output = pattern.ReplaceAllString(output, "${1}read_uncommitted${2}")
+// listRewrites covers a default in the wire's transcripts, the tools' output and the tests of configs.
+func listRewrites(key, weir, kafka string) (rewrites []rewrite) {
+	key = regexp.QuoteMeta(key)
+	for _, around := range [][2]string{
+		{key + `" Value="`, `"[^\n]* Source=5\b|" Source=5\b`},
+		{key + `=`, ` sensitive=false synonyms=\{DEFAULT_CONFIG:` + key + `=`},
+		{` `, ` \(DEFAULT_CONFIG, type 2\) DEFAULT_CONFIG:` + key + `=`},
+		{`DEFAULT_CONFIG:` + key + `=`, `\b`},
+	} {
+		pattern := regexp.MustCompile("(" + around[0] + ")" + weir + "(" + around[1] + ")")
+		rewrites = append(rewrites, rewrite{pattern, "${1}" + kafka + "${2}"})
 	}
-	for _, pattern := range offsetsDefaults {
-		output = pattern.ReplaceAllString(output, "${1}10080${2}")
+	return rewrites
+}
+
+const (
+	deliveryLimit        = `share\.delivery\.count\.limit`
+	defaultDeliveryLimit = "DEFAULT_CONFIG:group.share.delivery.count.limit=5"
+)
+
+// deliveryLimitRewrites cover the delivery limit, which has no default in Weir, and so no synonym for one.
+var deliveryLimitRewrites = []rewrite{
+	{
+		// The key after it shows whether the request has asked for synonyms.
+		regexp.MustCompile(`( +)(Name="` + deliveryLimit + `" Value=null .*) ConfigSynonyms=null(.*)` +
+			`(\n +-\n.*\n +ConfigSynonyms\n)`),
+		"${1}${2}${3}\n${1}ConfigSynonyms\n${1} -\n${1}  " +
+			`Name="group.share.delivery.count.limit" Value="5" Source=5${4}`,
+	},
+	{regexp.MustCompile(`(` + deliveryLimit + `" Value=)null`), `${1}"5"`},
+	{
+		regexp.MustCompile(`(` + deliveryLimit + `=)null( sensitive=false synonyms=\{)`),
+		"${1}5${2}" + defaultDeliveryLimit,
+	},
+	{
+		regexp.MustCompile(`(GROUP_CONFIG:` + deliveryLimit + `=\d+)(\n  delete [^\n]*\n +)null( [^\n]*)`),
+		"${1} " + defaultDeliveryLimit + "${2}5${3} " + defaultDeliveryLimit,
+	},
+}
+
+// ShowKafkasDefaults rewrites the defaults that differ, so that Weir's output can be compared with Apache Kafka's.
+func ShowKafkasDefaults(output string) string {
+	for _, r := range defaultRewrites {
+		output = r.weir.ReplaceAllString(output, r.kafka)
 	}
 	return output
 }

@@ -380,13 +380,13 @@ func otherValues(k *config.Key) [2]string {
 		return [2]string{"0.5", "0.6"}
 	case config.TypeInt, config.TypeLong, config.TypeShort:
 		var n int64
-		if k.Default != nil {
+		if k.KafkaDefault() != nil {
 			if _, err := fmt.Sscan(*k.KafkaDefault(), &n); err != nil {
 				return [2]string{"1000", "2000"}
 			}
 		}
 		switch {
-		case k.Default == nil || n < 0:
+		case k.KafkaDefault() == nil || n < 0:
 			return [2]string{"1000", "2000"}
 		case n > 1<<30:
 			return [2]string{fmt.Sprint(n - 1), fmt.Sprint(n - 2)}

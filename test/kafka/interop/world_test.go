@@ -307,7 +307,8 @@ func (l *looker) configs(w *world, names []string) {
 
 func configText(c kmsg.DescribeConfigsResponseResourceConfig) string {
 	switch c.Name { // the two systems have different defaults
-	case "offsets.retention.minutes", "share.isolation.level":
+	case "offsets.retention.minutes", "share.isolation.level", "share.auto.offset.reset",
+		"share.delivery.count.limit", "group.share.delivery.count.limit":
 		if c.Source == kmsg.ConfigSourceDefaultConfig {
 			return "the default"
 		}

@@ -74,7 +74,7 @@ func addKeys(to facts) {
 			fallback := "null"
 			if k.Required {
 				fallback = "(required)"
-			} else if k.Default != nil {
+			} else if k.KafkaDefault() != nil {
 				fallback = *k.KafkaDefault()
 			}
 			name := strings.ReplaceAll(scope.String(), " ", "-") + "-key " + k.Name

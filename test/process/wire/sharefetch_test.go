@@ -9,7 +9,7 @@ func shareFetchCases() []testCase {
 	return []testCase{
 		{name: "sharefetch-sessions", run: shareFetchSessions},
 		{name: "sharefetch-acknowledge", run: shareFetchAcknowledge},
-		{name: "sharefetch-limit", run: shareFetchLimit},
+		{name: "sharefetch-limit", run: shareFetchLimit, differs: "a released record pauses, so others overtake it"},
 		{name: "sharefetch-unknown", run: shareFetchUnknown},
 		{name: "sharefetch-letters", run: shareDeadLetters},
 	}
@@ -160,6 +160,7 @@ func shareFetchAcknowledge(s *session) {
 // shareFetchLimit releases everything until the delivery limit is reached.
 func shareFetchLimit(s *session) {
 	a := newSharer(s, 2)
+	s.configureGroup(a.group, "share.delivery.count.limit", "5")
 	for delivered := 0; delivered < 8*5; {
 		r := s.ask(a.request(100), 2).(*kmsg.ShareFetchResponse)
 		if len(r.Topics) == 0 || len(r.Topics[0].Partitions[0].AcquiredRecords) == 0 {
