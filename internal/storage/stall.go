@@ -19,7 +19,7 @@ const (
 	stallUncommitted = "retention and compaction wait for the high watermark, which does not advance; " +
 		"check that the partition has a leader and min.insync.replicas in-sync replicas"
 	stallTransaction = "compaction waits for an open transaction; weir transactions find-hanging lists those that will never end"
-	stallRetention   = "retention.ms deletes nothing until it has passed after the future timestamp in the oldest segment; " +
+	stallRetention   = "retention.ms deletes nothing until it has passed after a future timestamp; " +
 		"retention.bytes and weir delete-records still work"
 	stallMinLag = "compaction waits for min.compaction.lag.ms after a record with a timestamp in the future"
 )
@@ -40,7 +40,7 @@ func (l *Log) CleanupStall(now time.Time) (Stall, bool) {
 		return Stall{Kind: notice.RetentionBlocked, Reason: stallTransaction, Offset: v.unstable}, true
 	}
 	if deletes && cfg.RetentionMs >= 0 && !cfg.RemoteStorage {
-		if stall, ok := findFuture(v.segments[:1], now, stallRetention); ok {
+		if stall, ok := findFuture(v.listNextToExpire(now, cfg.RetentionMs), now, stallRetention); ok {
 			return stall, true
 		}
 	}
@@ -48,6 +48,18 @@ func (l *Log) CleanupStall(now time.Time) (Stall, bool) {
 		return findFuture(closed, now, stallMinLag)
 	}
 	return Stall{}, false
+}
+
+// listNextToExpire returns the segments up to the first one that is not about to expire. Those before it only wait for
+// the next run of retention, and would hide it until then.
+func (v *view) listNextToExpire(now time.Time, retentionMs int64) []*segment.Segment {
+	soonMs := now.Add(clockTolerance).UnixMilli()
+	for i, s := range v.segments {
+		if t, err := s.LargestTimestamp(); err != nil || soonMs-t.Timestamp < retentionMs {
+			return v.segments[:i+1]
+		}
+	}
+	return v.segments
 }
 
 // clockTolerance allows for clocks that differ a little. It is well below the hour that message.timestamp.after.max.ms admits by default.

@@ -39,3 +39,20 @@ func TestCleanupStall(t *testing.T) {
 		}
 	}
 }
+
+func TestStallBehindSegmentsThatAwaitRetention(t *testing.T) {
+	for retention, want := range map[time.Duration]bool{time.Second: true, 24 * time.Hour: false} {
+		e := newEnv(t, func(c *config.Topic) {
+			c.CleanupCompact, c.CleanupDelete, c.RetentionMs = false, true, retention.Milliseconds()
+		})
+		now := e.clock.Now()
+		for _, step := range []time.Duration{0, 0, 50 * time.Minute} {
+			e.clock.Advance(step)
+			e.produce(spec{recs: []kv{{"k", "v"}}})
+			e.roll()
+		}
+		if stall, stalled := e.log.CleanupStall(now); stalled != want || want && stall.Offset != 2 {
+			t.Errorf("with a retention of %v: %+v", retention, stall)
+		}
+	}
+}
