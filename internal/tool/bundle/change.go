@@ -13,10 +13,11 @@ import (
 	"time"
 
 	"weir/internal/admin/profile"
+	"weir/internal/base/escape"
 	"weir/internal/cli"
 )
 
-// AddNodes writes the bundles of further nodes.
+// AddNodes writes the bundles of further nodes, with the changes that an operator has made to all the others.
 func AddNodes(ctx context.Context, e *cli.Env, o Options, roles []string) error {
 	template := Node{
 		Broker:     slices.Contains(roles, "broker"),
@@ -26,7 +27,7 @@ func AddNodes(ctx context.Context, e *cli.Env, o Options, roles []string) error 
 	if len(roles) == 0 || len(template.listRoles()) != len(roles) {
 		return errors.New("--roles can be broker, controller or broker,controller")
 	}
-	var hosts, controllers []string
+	var hosts, controllers, carried, left []string
 	var added []Node
 	err := changeFolder(o, func(f *folder) (err error) {
 		controllers = f.layout.listAddresses("controller", isController)
@@ -37,9 +38,14 @@ func AddNodes(ctx context.Context, e *cli.Env, o Options, roles []string) error 
 		if err := errors.Join(f.checkOwnCertificates(), f.describeHosts(ctx, hosts)); err != nil {
 			return err
 		}
-		added = f.layout.Nodes[len(f.layout.Nodes)-len(hosts):]
+		others := f.layout.Nodes[:len(f.layout.Nodes)-len(hosts)]
+		added = f.layout.Nodes[len(others):]
 		for _, node := range added {
 			if err := f.addBundle(node); err != nil {
+				return err
+			}
+			carried, left, err = f.carryEdits(node, others)
+			if err != nil {
 				return err
 			}
 		}
@@ -50,6 +56,13 @@ func AddNodes(ctx context.Context, e *cli.Env, o Options, roles []string) error 
 	}
 	for _, node := range added {
 		e.Printf("%s.\n", node.describe())
+	}
+	if len(carried) > 0 {
+		e.Printf("Carried over from the other bundles: %s.\n", escape.Text(strings.Join(carried, ", ")))
+	}
+	if len(left) > 0 {
+		e.Hint("not carried over, because the other bundles differ or the value is meant for one node: %s; "+
+			"check the new %s", escape.Text(strings.Join(left, ", ")), settingsFile)
 	}
 	printSteps(e, o.Dir, hosts)
 	if template.Controller && len(controllers) == 1 {

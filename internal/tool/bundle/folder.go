@@ -96,7 +96,7 @@ func (f *folder) describeHosts(ctx context.Context, hosts []string) error {
 
 // addBundle prepares all files of a node.
 func (f *folder) addBundle(n Node) error {
-	text, err := f.layout.renderSettings(n)
+	text, err := f.layout.renderSettings(n, nil)
 	if err != nil {
 		return err
 	}

@@ -24,19 +24,22 @@ const (
 // settingsText is a properties file that is being written.
 type settingsText struct {
 	strings.Builder
-	keys map[string]bool
+	keys  map[string]bool
+	edits edits // these keys are left out
 }
 
 func (t *settingsText) comment(text string) { t.WriteString("\n# " + text + "\n") }
 
 func (t *settingsText) set(key string, values ...string) {
 	t.keys[key] = true
-	t.WriteString(profile.Format(map[string]string{key: strings.Join(values, ",")}))
+	if _, isEdited := t.edits[key]; !isEdited {
+		t.WriteString(profile.Format(map[string]string{key: strings.Join(values, ",")}))
+	}
 }
 
 // renderSettings returns a node's server.properties, which Apache Kafka can read too.
-func (l *Layout) renderSettings(n Node) ([]byte, error) {
-	t := &settingsText{keys: map[string]bool{}}
+func (l *Layout) renderSettings(n Node, changes edits) ([]byte, error) {
+	t := &settingsText{keys: map[string]bool{}, edits: changes}
 	fmt.Fprintf(t, "# Node %d on %s. You may edit this file.\n", n.ID, n.Host)
 	l.writeIdentity(t, n)
 	l.writeListeners(t, n)
@@ -52,6 +55,12 @@ func (l *Layout) renderSettings(n Node) ([]byte, error) {
 			return nil, fmt.Errorf("--set %s: the bundle depends on this key; edit its server.properties instead", key)
 		}
 		own[key] = value
+	}
+	for key, value := range changes {
+		delete(own, key)
+		if value != nil {
+			own[key] = *value
+		}
 	}
 	t.comment("Further settings.")
 	t.WriteString(profile.Format(own))
