@@ -4,7 +4,7 @@
 //	cluster.go        the model: plain data; read.go fills in its brokers, topics and reassignments
 //	health.go         the health of a partition, and the roles of its replicas
 //	judge.go          the risks of changes; judgeacls.go and acleffects.go: of ACLs; risk.go: of settings
-//	nodeaccess.go, floors.go    what the judge reads
+//	nodeaccess.go               what the judge reads
 //	drains.go         draining a broker; drainpreview.go: what that changes; slowbrokers.go: which broker is slow
 //	drainwatch.go     measures how far a drained broker is behind; drainlag.go: what that means
 //	topics.go, logdirs.go, offsets.go, remote.go, mirrors.go, reassignments.go, acls.go, users.go    small operations

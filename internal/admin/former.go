@@ -11,8 +11,8 @@ import (
 	"weir/internal/metadata/policy"
 )
 
-// Former holds the values of removed settings that still keep records, by key. Brokers describe the defaults instead,
-// but follow these for a day, or until somebody sets the key.
+// Former holds the values that still keep records, by key, although a broker describes another: removed settings, and
+// those of other brokers' files. They hold until somebody sets the key.
 type Former map[string]string
 
 // ParseFormer picks them from the response to a request that has named policy.FormerKey.
@@ -40,7 +40,7 @@ func (f Former) JudgeEnd(key, old string, value *string) []Risk {
 	if !isHeld || value == nil || endsNothing {
 		return nil
 	}
-	text := fmt.Sprintf("Since %s was removed, the brokers still keep records as with %s, for up to a day. "+
+	text := fmt.Sprintf("The brokers still keep records as if %s were %s, because it was removed or a file lacks it. "+
 		"This change ends that, and deletes the additional records.",
 		key, cmp.Or(amount.Meaning(key, former), former, "no cleanup"))
 	return []Risk{{RiskDeletesRecords, text}}

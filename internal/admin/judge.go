@@ -87,8 +87,6 @@ type Judge struct {
 	Caller       string // the user who makes the changes, or "" if that is unknown
 	ReadSettings func() NodeSettings
 	ReadLogins   func() NodeLogins
-	// KeepsRecords reports whether a topic is seen to lose no record to its brokers' defaults.
-	KeepsRecords func(topic string) bool
 	// ReadFormer may be nil where no setting was removed.
 	ReadFormer func(client.Resource) (Former, error)
 	// LacksSubject reports whether the cluster's registry is seen to have no version of a subject.
@@ -101,15 +99,13 @@ type Judge struct {
 	FindReplicas func() int
 }
 
-// NewJudge returns a Judge that reads the nodes' settings, defaults and logins at most once.
+// NewJudge returns a Judge that reads the nodes' settings and logins at most once.
 func NewJudge(ctx context.Context, c *client.Client, caller string) Judge {
 	nodes := sync.OnceValue(func() nodeList { return listNodes(ctx, c) })
-	defaults := cacheSurvey(func(brokers []int32) []brokerKeys { return surveyDefaults(ctx, c, brokers) })
 	return Judge{
 		Caller:       caller,
 		ReadSettings: sync.OnceValue(func() NodeSettings { return readNodeSettings(ctx, c, nodes()) }),
 		ReadLogins:   sync.OnceValue(func() NodeLogins { return readNodeLogins(ctx, c, nodes()) }),
-		KeepsRecords: func(topic string) bool { return keepsRecords(ctx, c, topic, defaults) },
 		ReadFormer:   func(of client.Resource) (Former, error) { return ReadFormer(ctx, c, of) },
 		CountBrokers: NewBrokerCounter(ctx, c),
 	}
@@ -179,27 +175,3 @@ func (j Judge) JudgePasswords(user string, mechanisms ...string) []Risk {
 	}
 	return risks
 }
-
-// JudgeUnprotection judges the loss of a topic's retention floor, which ends with its protection.
-// current is nil if the policy cannot be read.
-func (j Judge) JudgeUnprotection(current *Policy, topic string) []Risk {
-	cause := unreadFloors
-	if current != nil {
-		if current.HeldByFloor[topic] == "" {
-			return nil
-		}
-		cause = "It has " + current.HeldByFloor[topic] + "."
-	}
-	if j.KeepsRecords != nil && j.KeepsRecords(topic) {
-		return nil
-	}
-	return []Risk{{RiskDeletesRecords, "Topic " + topic + " may lose records at once. " + cause}}
-}
-
-// JudgeHiddenPrefix judges the end of a prefix's protection for a client that cannot read the policy.
-func JudgeHiddenPrefix(prefix string) []Risk {
-	text := "The topics that begin with " + prefix + " may lose records at once. " + unreadFloors
-	return []Risk{{RiskDeletesRecords, text}}
-}
-
-const unreadFloors = "Without DESCRIBE_CONFIGS on the cluster, it is unknown whether only the protection keeps them."

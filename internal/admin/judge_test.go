@@ -211,41 +211,6 @@ func TestLoginsAreCompleteOnlyIfEveryNodeIsKnown(t *testing.T) {
 	}
 }
 
-func TestRisksOfUnprotection(t *testing.T) {
-	held := &Policy{HeldByFloor: map[string]string{"old": "a floor", "young": "a floor"}}
-	j := Judge{KeepsRecords: func(topic string) bool { return topic == "young" }}
-	checkKinds(t, "old records", j.JudgeUnprotection(held, "old"), RiskDeletesRecords)
-	checkKinds(t, "young records", j.JudgeUnprotection(held, "young"))
-	checkKinds(t, "no shorter default", j.JudgeUnprotection(held, "other"))
-	checkKinds(t, "hidden floors", j.JudgeUnprotection(nil, "other"), RiskDeletesRecords)
-	checkKinds(t, "hidden floors, nothing to lose", j.JudgeUnprotection(nil, "young"))
-}
-
-func TestFindShorterRetention(t *testing.T) {
-	current := map[string]string{
-		"cleanup.policy": "delete", "retention.ms": "7200000", "retention.bytes": "-1", "delete.retention.ms": "9",
-	}
-	inherited := []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms"}
-	for change, want := range map[string]string{
-		"log.retention.hours=-1": "3600000 true", "log.retention.minutes=1": "60000 true",
-		"log.retention.ms=5": "5 true", "log.cleaner.delete.retention.ms=1": "3600000 true",
-		"log.retention.bytes=5": "0 false", "log.cleanup.policy=compact": "0 false", "log.retention.hours=": "0 false",
-	} {
-		newBroker := func() map[string]string {
-			return map[string]string{
-				"log.cleanup.policy": "delete", "log.retention.hours": "1", "log.retention.bytes": "-1",
-			}
-		}
-		second := newBroker()
-		key, value, _ := strings.Cut(change, "=")
-		second[key] = value
-		brokers := []map[string]string{newBroker(), second}
-		if got := fmt.Sprint(findShorterRetention(current, inherited, brokers)); got != want {
-			t.Errorf("%s gives %s, want %s", change, got, want)
-		}
-	}
-}
-
 func TestKeysThatDecideWhoConnects(t *testing.T) {
 	for _, key := range []string{
 		"max.connections.per.ip", "listeners", "ssl.truststore.location", "sasl.enabled.mechanisms",
@@ -255,20 +220,4 @@ func TestKeysThatDecideWhoConnects(t *testing.T) {
 		checkKinds(t, "a reset of "+key, JudgeSetting(key, "x", nil), RiskCutsOff)
 	}
 	checkKinds(t, "another key", JudgeSetting("num.io.threads", "8", new("9")))
-}
-
-func TestEachBrokerIsAskedForItsDefaultsOnce(t *testing.T) {
-	var asked []int32
-	read := cacheSurvey(func(brokers []int32) (results []brokerKeys) {
-		asked = append(asked, brokers...)
-		for _, id := range brokers {
-			results = append(results, brokerKeys{err: fmt.Errorf("%d is frozen", id)})
-		}
-		return results
-	})
-	read([]int32{1, 2})
-	got := read([]int32{2, 3})
-	if !slices.Equal(asked, []int32{1, 2, 3}) || fmt.Sprint(got[0].err, got[1].err) != "2 is frozen 3 is frozen" {
-		t.Errorf("asked %v, got %v", asked, got)
-	}
 }

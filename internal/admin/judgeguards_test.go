@@ -14,11 +14,8 @@ func TestRisksOfSettingsAndQuotas(t *testing.T) {
 }
 
 func TestWhatTheJudgeCannotReadIsARisk(t *testing.T) {
-	j := Judge{Caller: "me"}
-	checkKinds(t, "a protection", j.JudgeUnprotection(nil, "t"), RiskDeletesRecords)
-	checkKinds(t, "a prefix", JudgeHiddenPrefix("t"), RiskDeletesRecords)
 	superUsers := newLogins(acl.NodeLogin{Principal: "User:node", IsSuperUser: true})
-	j = newJudge("me", NodeSettings{IsRead: true}, superUsers) // the unread nodes may be open
+	j := newJudge("me", NodeSettings{IsRead: true}, superUsers) // the unread nodes may be open
 	checkKinds(t, "the last ACL", judgeText(j, "", "", "ALLOW a READ t"), RiskLastACL)
 	checkKinds(t, "the cluster's first ACL", judgeText(j, "", "ALLOW you ALTER", ""), RiskLocksOutCaller)
 }

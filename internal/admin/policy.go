@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -22,8 +21,7 @@ type Policy struct {
 	Rules        policy.Rules
 	NonEnforcing []int32 // the nodes that run Apache Kafka
 
-	WithoutFloor []string          // the protected topics that have no retention floor
-	HeldByFloor  map[string]string // by topic, a broker's default that would delete records but for the floor
+	Held Former // the defaults that are in force although some broker describes a shorter one
 }
 
 // Protects reports whether an operator's protection applies to a topic.
@@ -42,7 +40,7 @@ func ReadPolicy(ctx context.Context, c *client.Client) (Policy, error) {
 
 // ReadPolicyFrom returns the policy from the first of the brokers that knows protections.
 func ReadPolicyFrom(ctx context.Context, c *client.Client, brokers []int32) (Policy, error) {
-	keys := append(policy.RuleKeys(), policy.ListKey, policy.FloorsKey)
+	keys := append(policy.RuleKeys(), policy.ListKey, policy.FormerKey)
 	var unreachable error
 	for _, id := range brokers {
 		req := client.ConfigsRequest(keys, client.Resource{Type: kmsg.ConfigResourceTypeBroker})
@@ -67,19 +65,13 @@ func decodePolicy(row kmsg.DescribeConfigsResponseResource) (Policy, error) {
 	if !supported {
 		return Policy{}, client.Refused(row.ErrorCode, row.ErrorMessage)
 	}
-	p := Policy{Supported: true, Rules: policy.ParseRules(values), HeldByFloor: map[string]string{}}
+	p := Policy{Supported: true, Rules: policy.ParseRules(values), Held: ParseFormer(values)}
 	for _, entry := range row.Configs {
 		if protection, ok := policy.ParseKey(entry.Name); ok {
 			p.Protections = append(p.Protections, protection)
 		}
 		if topic, ok := policy.ParseExemptionKey(entry.Name); ok {
 			p.Exempt = append(p.Exempt, topic)
-		}
-		switch topic, isFloor := strings.CutPrefix(entry.Name, policy.FloorsKey+"."); {
-		case isFloor && values[entry.Name] == policy.NoFloor:
-			p.WithoutFloor = append(p.WithoutFloor, topic)
-		case isFloor:
-			p.HeldByFloor[topic] = values[entry.Name]
 		}
 	}
 	if err := json.Unmarshal([]byte(nodes), &p.NonEnforcing); err != nil {

@@ -161,7 +161,7 @@ func (h *AlterConfigs) checkBroker(kind kmsg.ConfigResourceType, name string, af
 	stored := h.Images.Image().Configs(image.ResourceBroker, name)
 	values, err := after(stored)
 	if err == nil && values != nil {
-		err = config.RefuseFileOnly(stored, values) // a controller of Apache Kafka would store it
+		err = config.RefuseUnread(stored, values) // a controller of Apache Kafka would store it
 		if err == nil {
 			err = h.Configs.Effective().ValidateOwn(values, name != "", h.Cores)
 		}

@@ -20,10 +20,10 @@ func reportProtection(img *image.Image) reportReader {
 	return reportReader{policy.TopicKey, "Why this topic is protected; empty if it is not.", explain}
 }
 
-// describeTopicSettings shows the values of a retention floor as inherited ones, so that tools see no new override.
+// describeTopicSettings shows the cluster's defaults in place of the broker's shorter ones, but not as overrides.
 func describeTopicSettings(img *image.Image, broker *config.Effective, topic string) []config.Entry {
 	entries := broker.DescribeTopic(img.Configs(image.ResourceTopic, topic))
-	_, replaced := policy.ApplyFloor(img, broker, topic)
+	_, replaced := policy.Inherit(img, broker).ApplyFloor(img, topic)
 	for i, entry := range entries {
 		value, isReplaced := replaced[entry.Name]
 		if !isReplaced {
@@ -54,13 +54,6 @@ func (h *DescribeConfigs) listProtections(img *image.Image, q *kmsg.DescribeConf
 			entries = append(entries, reportEntry(key, "", value))
 		}
 	}
-	if slices.Contains(q.ConfigNames, policy.FloorsKey) {
-		for t := range img.Topics() {
-			if text := policy.DescribeFloor(img, t); text != "" {
-				entries = append(entries, reportEntry(policy.FloorsKey+"."+t.Name, "", text))
-			}
-		}
-	}
 	return entries
 }
 
@@ -89,9 +82,7 @@ func isProtectionEdit(kv kmsg.IncrementalAlterConfigsRequestResourceConfig) bool
 
 // needsOperator is false for the edits that brokers make by themselves.
 func needsOperator(kv kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
-	isPlanned := policy.IsPlannedKey(kv.Name) && kv.Op == kmsg.IncrementalAlterConfigOpSet
-	isExpiry := policy.IsFormerKey(kv.Name) && kv.Op == kmsg.IncrementalAlterConfigOpDelete
-	return !isPlanned && !isExpiry && kv.Name != policy.EmptyRegistryKey
+	return kv.Name != policy.EmptyRegistryKey
 }
 
 // checkProtectionEdits authorizes a resource for which changesProtection holds.

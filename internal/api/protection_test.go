@@ -35,9 +35,9 @@ func TestPermissionsForProtection(t *testing.T) {
 		}{
 			"protect":     {mirrorEditRequest(protect), "+--"},
 			"lift":        {lift, "+--"},
-			"expire":      {expire, "+-+"},
+			"expire":      {expire, "+--"},
 			"declare":     {mirrorEditRequest(declare), "+-+"},
-			"floor":       {mirrorEditRequest(floor), "+-+"},
+			"floor":       {mirrorEditRequest(floor), "+--"},
 			"exempt":      {mirrorEditRequest(floor, exempt), "+--"},
 			"both":        {mirrorEditRequest(declare, protect), "+--"},
 			"another key": {mirrorEditRequest(protect, mirror.Edit{Key: "log.retention.ms", Value: new("1")}), "---"},

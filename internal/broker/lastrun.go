@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/topicset"
+	"weir/internal/config"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
@@ -50,6 +51,9 @@ func (b *Broker) listRegisteredFeatures() []image.FeatureRange {
 	img := b.image()
 	features := append(format.Registered(b.served(), img), b.state.partitions.Features...)
 	features = append(features, policy.ValidationFeature())
+	if file, isUsable := policy.FileFeature(config.NewEffective(b.o.Static, nil, nil), b.o.Static.Raw); isUsable {
+		features = append(features, file)
+	}
 	if b.o.Static.Registry() {
 		features = append(features, policy.RegistryFeature())
 	}

@@ -55,7 +55,6 @@ func (b *Broker) parts() []part {
 		},
 		{skip: !broker, start: do(b.openReplicas), run: func(ctx context.Context) error { return b.replicas.Run(ctx) }},
 		{skip: !broker, start: do(b.openCleaner), run: b.runCleaner},
-		b.floorsPart(),
 		b.trafficPart(),
 		{skip: !registry, start: do(b.openRegistry), run: b.runRegistry},
 		{skip: !broker, start: do(b.openSchemaChecker), run: b.runSchemaChecker},

@@ -57,7 +57,7 @@ func (e *Effective) usable(dynamic map[string]string, perBroker bool) map[string
 	kept := maps.Clone(dynamic)
 	for _, name := range slices.Sorted(maps.Keys(dynamic)) {
 		one := map[string]string{name: dynamic[name]}
-		if err := cmp.Or(ValidateBroker(one, perBroker), RefuseFileOnly(nil, one)); err != nil {
+		if err := cmp.Or(ValidateBroker(one, perBroker), RefuseUnread(nil, one)); err != nil {
 			e.ignored = append(e.ignored, Warning{Key: name, Message: "dynamic broker config ignored: " + err.Error()})
 			delete(kept, name)
 		}

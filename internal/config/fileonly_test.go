@@ -14,13 +14,13 @@ func TestKeysOfTheFileCannotBeStored(t *testing.T) {
 	} {
 		stored := map[string]string{name: "2"}
 		for _, before := range []map[string]string{nil, {name: "1"}} {
-			err := RefuseFileOnly(before, stored)
+			err := RefuseUnread(before, stored)
 			if (err != nil) != refused || refused && !strings.Contains(err.Error(), name) {
 				t.Errorf("%s after %v: %v", name, before, err)
 			}
 		}
 		for _, after := range []map[string]string{nil, {name: "2", "max.connections": "9"}} {
-			if err := RefuseFileOnly(stored, after); err != nil {
+			if err := RefuseUnread(stored, after); err != nil {
 				t.Errorf("%v after a stored %s: %v", after, name, err)
 			}
 		}
@@ -36,5 +36,48 @@ func TestStoredKeyOfTheFileIsNotShownAsInForce(t *testing.T) {
 	entry, _ := NewEffective(static, stored, stored).Describe(keySuperUsers)
 	if entry.Source != SourceStatic || NotTaken(keySuperUsers) == "" {
 		t.Errorf("the source is %d, and the warning %q", entry.Source, NotTaken(keySuperUsers))
+	}
+}
+
+func TestKeysOfTopicsAreRefusedForBrokers(t *testing.T) {
+	for line, want := range map[string]string{
+		"retention.ms=-1":          "use log.retention.ms",
+		"retention.ms=5":           "use log.retention.ms",
+		"retention.bytes=5":        "use log.retention.bytes",
+		"cleanup.policy=compact":   "use log.cleanup.policy",
+		"delete.retention.ms=5":    "use log.cleaner.delete.retention.ms",
+		"max.message.bytes=5":      "use message.max.bytes",
+		TieredKey + "=true":        "set it on each topic",
+		"log.retention.days=30":    "use log.retention.hours",
+		"log.retension.ms=-1":      "use log.retention.ms",
+		"log.retention.ms=-1":      "",
+		"min.insync.replicas=2":    "",
+		"compression.type=zstd":    "",
+		"plugin.retention.ms=-1":   "",
+		"log.local.retention.ms=5": "",
+	} {
+		key, value, _ := strings.Cut(line, "=")
+		stored := map[string]string{key: value}
+		err := RefuseUnread(nil, stored)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", line, err, want)
+		}
+		if err := RefuseUnread(stored, map[string]string{key: value, "log.roll.ms": "5"}); err != nil {
+			t.Errorf("%s, stored earlier, blocks another change: %v", line, err)
+		}
+	}
+}
+
+func TestKeysOfTopicsThatKeepCompactedRecordsAreRefusedInAFile(t *testing.T) {
+	for line, want := range map[string]string{
+		"delete.retention.ms=86400001": "use log.cleaner.delete.retention.ms",
+		"min.compaction.lag.ms=1":      "use log.cleaner.min.compaction.lag.ms",
+		"delete.retention.ms=86400000": "",
+		"min.compaction.lag.ms=0":      "",
+	} {
+		_, _, err := Load("file", []byte("process.roles=broker\n"+line), nil)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", line, err, want)
+		}
 	}
 }

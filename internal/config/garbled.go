@@ -44,42 +44,47 @@ func checkGarbled(s setting) error {
 			}
 		}
 	}
-	if known || Trim(s.value) == "" {
+	if known {
 		return nil
 	}
-	return checkMistypedCleanup(s)
-}
-
-// checkMistypedCleanup refuses a near miss of a key that keeps records, or its name for a topic, if the default
-// of a week would then delete records that the line was meant to keep.
-func checkMistypedCleanup(s setting) error {
-	const week = 7 * 24 * time.Hour
-	for _, c := range []struct {
-		written, meant string
-		unit           time.Duration
-	}{
-		{"retention.hours", "log.retention.hours", time.Hour},
-		{"retention.days", "log.retention.hours", 24 * time.Hour},
-		{"retention.minutes", "log.retention.minutes", time.Minute},
-		{"retention.ms", "log.retention.ms", time.Millisecond},
-		{"cleanup.policy", "log.cleanup.policy", 0},
-	} {
-		if !resembles(s.key, "log."+c.written) && !resembles(s.key, c.written) {
-			continue
-		}
-		defaultKeepsAsMuch := Trim(s.value) == "delete"
-		if c.unit > 0 {
-			count, err := strconv.ParseUint(Trim(s.value), 10, 64)
-			defaultKeepsAsMuch = err == nil && count <= uint64(week/c.unit)
-		}
-		if defaultKeepsAsMuch {
-			return nil
-		}
-		reason := fmt.Sprintf("a node has no key %q, and the default could delete records; use %s, or remove it",
-			s.key, c.meant)
+	if reason := explainMistypedCleanup(s.key, s.value); reason != "" {
 		return &Error{File: s.file, Line: s.line, Reason: reason}
 	}
 	return nil
+}
+
+// explainMistypedCleanup objects to a near miss of a key that keeps records, or to its name for a topic, if the default
+// would then delete records that the value was meant to keep. Otherwise it returns "".
+func explainMistypedCleanup(key, value string) string {
+	const day, week = 24 * time.Hour, 7 * 24 * time.Hour
+	value = Trim(value)
+	for _, c := range []struct {
+		written, meant string
+		unit, builtIn  time.Duration
+	}{
+		{"retention.hours", "log.retention.hours", time.Hour, week},
+		{"retention.days", "log.retention.hours", day, week},
+		{"retention.minutes", "log.retention.minutes", time.Minute, week},
+		{"retention.ms", "log.retention.ms", time.Millisecond, week},
+		{"delete.retention.ms", "log.cleaner.delete.retention.ms", time.Millisecond, day},
+		{"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", time.Millisecond, 0},
+		{"cleanup.policy", "log.cleanup.policy", 0, 0},
+	} {
+		if value == "" || !resembles(key, "log."+c.written) && !resembles(key, c.written) {
+			continue
+		}
+		defaultKeepsAsMuch := value == "delete"
+		if c.unit > 0 {
+			count, err := strconv.ParseUint(value, 10, 64)
+			defaultKeepsAsMuch = err == nil && count <= uint64(c.builtIn/c.unit)
+		}
+		if defaultKeepsAsMuch {
+			return ""
+		}
+		const format = "a node has no key %q, and the default could delete records; use %s, or remove it"
+		return fmt.Sprintf(format, key, c.meant)
+	}
+	return ""
 }
 
 // resembles reports whether written is name apart from case, punctuation, invisible characters, a KAFKA_ prefix and a small typo.

@@ -396,6 +396,9 @@ func nearest(name string) string {
 			return rest
 		}
 	}
+	if k, ok := Lookup(ScopeTopic, name); ok && len(k.Synonyms) > 0 { // a topic's key in the broker's file
+		return k.Synonyms[0]
+	}
 	for _, suffix := range []string{".enable", ".ms", ".bytes", ".class", ".class.name"} {
 		if _, ok := Lookup(ScopeBroker, name+suffix); ok {
 			return name + suffix
@@ -412,12 +415,6 @@ func nearest(name string) string {
 	}
 	if _, ok := Lookup(ScopeBroker, "weir."+name); ok {
 		return "weir." + name
-	}
-	if best == "" {
-		// A topic's key in the broker's file: name the broker's one.
-		if k, ok := Lookup(ScopeTopic, name); ok && len(k.Synonyms) > 0 {
-			return k.Synonyms[0]
-		}
 	}
 	return best
 }

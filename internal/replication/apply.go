@@ -68,6 +68,9 @@ func (m *Manager) buildView(before *view, img *image.Image, d *image.Delta) *vie
 	if len(configs) > 0 || len(d.ChangedBrokers()) > 0 {
 		now.racks = racks.Copy(img)
 	}
+	if changesDefaults(d) {
+		now.inherited = policy.Inherit(img, now.settings)
+	}
 	if len(configs) > 0 || len(d.DeletedTopics()) > 0 {
 		now.flushed = findFlushedTopics(img, now.settings)
 		if !now.flushed.Includes(before.flushed) || !before.flushed.Includes(now.flushed) {
@@ -75,6 +78,13 @@ func (m *Manager) buildView(before *view, img *image.Image, d *image.Delta) *vie
 		}
 	}
 	return &now
+}
+
+// changesDefaults reports whether a delta may change what topics inherit.
+func changesDefaults(d *image.Delta) bool {
+	isOfBroker := func(r image.Resource) bool { return r.Type == image.ResourceBroker }
+	return len(d.ChangedBrokers()) > 0 || slices.ContainsFunc(d.ChangedConfigs(), isOfBroker) ||
+		slices.Contains(d.ChangedProtections(), policy.KeptKey)
 }
 
 // announceDeposed stops the coordinators whose partitions have a new leader, although their disk has yet to apply that.
@@ -150,7 +160,7 @@ func (p *plan) addSettings(before *view, d *image.Delta) {
 	}
 
 	var ofAll needs
-	if p.view.settings != before.settings {
+	if p.view.inherited != before.inherited {
 		ofAll |= needsConfig
 	}
 	if !p.view.racks.Equal(before.racks) {

@@ -1,11 +1,12 @@
 package replication
 
 import (
-	"slices"
 	"testing"
 
+	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
+	"weir/internal/protocol/records"
 )
 
 func TestReplicasFollowAFormerSettingUntilItEnds(t *testing.T) {
@@ -15,7 +16,7 @@ func TestReplicasFollowAFormerSettingUntilItEnds(t *testing.T) {
 	}{
 		{"topic." + t1.String(), "retention.ms", [2]bool{true, false}},
 		{"broker.1", "log.retention.ms", [2]bool{true, true}},
-		{"broker.2", "log.retention.ms", [2]bool{}},
+		{"broker.2", "log.retention.ms", [2]bool{true, true}},
 		{"cluster", "log.retention.ms", [2]bool{true, true}},
 	} {
 		e := newEnv(t)
@@ -34,16 +35,21 @@ func TestReplicasFollowAFormerSettingUntilItEnds(t *testing.T) {
 	}
 }
 
-func TestTopicsAreShortOfSpaceOnlyWhileTheirDiskIs(t *testing.T) {
+func TestReplicasFollowTheFileOfAnotherBroker(t *testing.T) {
 	e := newEnv(t)
-	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1), topic("b", t2), part(t2, 0, 1, 0, dirB, 1))
-	for _, want := range [][]string{nil, {"a"}, nil} {
-		if e.o.FS = e.fs; want != nil {
-			e.o.FS = noRoom{e.fs}
-		}
-		e.diskA().reclaim(start)
-		if got := e.ListShortTopics(); !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
+	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	expect := func(when string, want int64, change records.Metadata) {
+		t.Helper()
+		e.replay(change)
+		if got := e.get(t1, 0).Log().Config().RetentionMs; got != want {
+			t.Errorf("%s: retention.ms is %d, want %d", when, got, want)
 		}
 	}
+	const weekMs, longerMs = 604_800_000, 999_999_999
+	features := []records.RegisterBrokerRecordFeature{{Name: meaning.FeatureCleanupPrefix + "retention.ms=-1"}}
+	expect("registered", -1, &records.RegisterBrokerRecord{BrokerID: 9, Features: features})
+	expect("unregistered", weekMs, &records.UnregisterBrokerRecord{BrokerID: 9})
+	cluster := image.Resource{Type: image.ResourceBroker}
+	expect("kept", longerMs, image.ConfigRecord(cluster, policy.KeptKey, new("delete;999999999;-1;0;0;1")).Record)
+	expect("stored", 5, image.ConfigRecord(cluster, "log.retention.ms", new("5")).Record)
 }

@@ -7,6 +7,7 @@ import (
 	"weir/internal/base/topicset"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
@@ -30,6 +31,7 @@ const (
 type view struct {
 	image        *image.Image
 	settings     *config.Effective
+	inherited    policy.Inheritance // settings, with the cleanup that the cluster demands
 	racks        racks.Rule
 	flushed      topicset.Set // the topics that flush every record
 	flushChanges int64        // rises with each change of them, from 1

@@ -274,6 +274,7 @@ func New(o Options) *Manager {
 	m.dispatcher.view.Store(&view{
 		image:        m.image.Load(),
 		settings:     m.Effective(),
+		inherited:    policy.Inherit(m.image.Load(), m.Effective()),
 		flushed:      findFlushedTopics(m.image.Load(), m.Effective()),
 		flushChanges: 1,
 	})
@@ -424,15 +425,15 @@ func (m *Manager) TopicDefaults() *config.Topic { return m.defaults.Load() }
 // topicConfig resolves a topic's configuration with the broker's latest settings.
 func (m *Manager) topicConfig(img *image.Image, topic string) *config.Topic {
 	latest := view{image: img, settings: m.Effective()}
+	latest.inherited = policy.Inherit(img, latest.settings)
 	return latest.topicConfig(topic, m.o.Logger)
 }
 
 // topicConfig resolves a topic's stored configuration and logs what had to be skipped.
 func (v *view) topicConfig(topic string, logger *slog.Logger) *config.Topic {
 	img := v.image
-	broker := v.settings.Int("node.id")
-	overrides, reprieve := policy.ApplyFloors(img, broker, v.settings, topic)
-	reportReprieve(logger, broker, topic, reprieve)
+	overrides, reprieve := v.inherited.ApplyFloors(img, topic)
+	reportReprieve(logger, topic, reprieve)
 	c, skipped := v.settings.StoredTopic(overrides)
 	for _, w := range skipped {
 		logger.Warn("ignoring a stored setting", "topic", topic, "key", w.Key, "reason", w.Message)
@@ -454,11 +455,11 @@ func (v *view) topicConfig(topic string, logger *slog.Logger) *config.Topic {
 }
 
 // reportReprieve says that only removed settings keep a topic's records, or withdraws that if r is nil.
-func reportReprieve(logger *slog.Logger, broker int32, topic string, r *policy.Reprieve) {
+func reportReprieve(logger *slog.Logger, topic string, r *policy.Reprieve) {
 	if r == nil {
 		notice.Forget(logger, notice.SettingsLost, topic)
 		return
 	}
 	notice.Report(logger, notice.SettingsLost, topic, "owner", r.Owner, "former", strings.Join(r.Settings, " "),
-		"expires_at_ms", r.UntilMs, "restore", notice.LogOnly(r.Command(broker, topic)))
+		"restore", notice.LogOnly(r.Command(topic)))
 }

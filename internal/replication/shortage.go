@@ -17,20 +17,6 @@ import (
 type earlyRetention struct {
 	next    time.Time                 // only retainEarly uses it
 	changed atomic.Pointer[time.Time] // when a topic's retention by age last changed; may be nil
-	isShort atomic.Bool               // at the last check
-}
-
-// ListShortTopics returns the topics that have a replica on a disk that is short of space. One can appear twice.
-func (m *Manager) ListShortTopics() (topics []string) {
-	for _, d := range m.disks.online() {
-		if !d.early.isShort.Load() {
-			continue
-		}
-		for _, r := range d.listReplicas() {
-			topics = append(topics, r.Topic())
-		}
-	}
-	return slices.Compact(topics)
 }
 
 // restPerReplica bounds the cost of frequent visits to all replicas of a disk.

@@ -151,7 +151,6 @@ func (d *disk) reclaim(now time.Time) {
 	}
 	hasSuspects := d.judgeTopics(now, free, total)
 	isShort := hasSuspects || !handover.HasRoom(free, total) || d.dir.UsesReserve()
-	d.early.isShort.Store(isShort)
 	d.retainEarly(now, isShort)
 	if !isShort {
 		return

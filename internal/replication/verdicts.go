@@ -9,7 +9,6 @@ import (
 	"weir/internal/base/notice"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/policy"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
@@ -144,7 +143,7 @@ func (b *workBatch) findReason(img *image.Image, p *placement) (fitness.Reasons,
 	}
 	if log, _ := b.o.Dirs.Log(name); log != nil {
 		if r, _ := b.m.Replica(p.topic.ID, p.id); r == nil && b.o.Remote != nil && log.TopicID() == p.topic.ID {
-			overrides, _ := policy.ApplyFloors(img, b.o.NodeID, b.view.settings, name.Topic)
+			overrides, _ := b.view.inherited.ApplyFloors(img, name.Topic)
 			c, _ := b.view.settings.StoredTopic(overrides) // open warns
 			c.ProtectState(name.Topic)
 			log.Start(c, b.o.Remote) // the audit depends on whether the log is tiered

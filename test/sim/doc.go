@@ -57,7 +57,8 @@
 //	tails.go       power cuts of the last complete replica
 //	single.go      the hazards that one node survives alone
 //	protection.go  protected topics, on nodes that restart with a shorter default retention
-//	lostsettings.go  removed settings keep their records for a while, and then the default takes them all
+//	lostsettings.go  removed settings keep their records until a value is set, which then takes them all
+//	files.go       differing files, and brokers that are added and replaced, delete nothing until somebody chooses that
 //	arrivals.go    old timestamps: retention counts from the arrival, and takes every record in the end
 //	forced.go      the elections that may need an operator
 //	remedies.go    what the operator does; allowances.go limits that, and the runs that end early

@@ -34,6 +34,7 @@ func kindsOf(seed uint64) (kinds []string) {
 	add(s.Backups, "Backups:true")
 	add(s.Protected, "Protected:true")
 	add(s.DropsSettings, "DropsSettings:true")
+	add(s.Files != "", fmt.Sprint("Files:", s.Files))
 	add(s.Runaway, "Runaway:true")
 	add(s.Balance, "Balance:true")
 	add(s.Flushed, "Flushed:true")

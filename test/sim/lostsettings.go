@@ -13,12 +13,10 @@ import (
 )
 
 // In some storage runs the nodes' files have a short default retention, and amid the faults a client removes the
-// settings that keep the topics from it. The model demands the former retention until the reprieve is over or a disk
-// has been full. In the end, all records must be gone.
+// settings that keep the topics from it. The model demands the former retention until the client sets the default
+// as a value. In the end, all records must be gone.
 const (
 	dropsEvery, dropsRemainder = 6, 2
-
-	reprieve = 1500 * time.Millisecond
 
 	ageKey, defaultAgeKey = "retention.ms", "log.retention.ms"
 )
@@ -70,36 +68,47 @@ func (w *World) dropSettings() {
 		for _, l := range losers {
 			w.pause(50, 800)
 			keys := []string{ageKey}
-			// A clock that is ahead prolongs a reprieve beyond the run, and nothing would compact meanwhile.
+			// A wrong clock can suspend retention beyond the run, and nothing would compact meanwhile.
 			if l.compacted && !slices.Contains(w.set.Logs.Hazards, clockHazard) && w.oneIn(2) {
 				keys = append(keys, "cleanup.policy")
 			}
-			deletes := !l.compacted || l.kind == mixedTopic || len(keys) > 1
-			if deletes && ofCluster {
+			if !l.compacted || l.kind == mixedTopic || len(keys) > 1 {
 				expiring = append(expiring, l)
-			} else if deletes {
-				w.endReprieveLater(l)
 			}
 			w.remove(image.Resource{Type: image.ResourceTopic, Name: l.t.topic}, keys...)
 		}
 		if ofCluster {
 			w.pause(300, 800)
-			w.endReprieveLater(expiring...)
 			w.remove(cluster, defaultAgeKey)
 		}
+		w.pause(500, 1500)
+		for _, l := range expiring {
+			l.retention = w.set.defaultRetention()
+		}
+		w.endReprieves(losers)
 	})
 }
 
-// endReprieveLater lets the models follow the default from the earliest moment at which the product may.
-func (w *World) endReprieveLater(ledgers ...*ledger) {
-	isOver := false
-	w.after(reprieve-time.Millisecond, func() { isOver = true })
-	w.clients.Go(func() {
-		w.clients.Until(func() bool { return isOver || w.count.Full > 0 })
-		for _, l := range ledgers {
-			l.retention = w.set.defaultRetention()
+// endReprieves sets the defaults as values, wherever a former setting is in force.
+func (w *World) endReprieves(losers []*ledger) {
+	age := w.set.defaultRetention().Milliseconds()
+	for ; len(slices.Collect(topicpolicy.AllFormer(w.check.meta.image))) > 0; w.pause(40, 80) {
+		for _, l := range losers {
+			topic := image.Resource{Type: image.ResourceTopic, Name: l.t.topic}
+			for _, f := range topicpolicy.ListFormerOf(w.check.meta.image, l.t.id.Topic) {
+				if f.Setting == ageKey {
+					w.askToEdit(topic, setKey(ageKey, age))
+				} else {
+					w.askToEdit(topic, setKey("cleanup.policy", "delete"))
+				}
+			}
 		}
-	})
+		w.askToEdit(image.Resource{Type: image.ResourceBroker}, setKey(defaultAgeKey, age))
+	}
+}
+
+func setKey(key string, value any) kmsg.IncrementalAlterConfigsRequestResourceConfig {
+	return kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(fmt.Sprint(value))}
 }
 
 // remove repeats a request until a resource lacks some keys.
@@ -145,7 +154,7 @@ func (w *World) askToReplace(res image.Resource, omitted []string) {
 
 // awaitDefaults requires that the reprieves end, and that the default then deletes everything.
 func (w *World) awaitDefaults() {
-	if !w.set.DropsSettings || w.badClock != nil { // a clock that is ahead prolongs a reprieve
+	if !w.set.DropsSettings {
 		return
 	}
 	w.awaitProgress(func() error {

@@ -34,6 +34,9 @@ func (n *node) loadConfig() (_ *config.Static, _ *config.Node, err error) {
 	if n.w.hasShortDefaults {
 		p.set(1, "log.retention.ms", "log.retention.bytes")
 	}
+	if n.w.set.Files != "" {
+		n.setCleanupKeys(&p)
+	}
 	if n.w.set.DropsSettings {
 		p.set(n.w.set.defaultRetention().Milliseconds(), defaultAgeKey)
 	}

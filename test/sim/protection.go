@@ -22,7 +22,7 @@ func (s *Settings) drawProtection(seed uint64) {
 	s.Logs.Hazards = append(slices.DeleteFunc(s.Logs.Hazards, needsTrim), killHazard)
 }
 
-// protectTopics requires the leaders to store retention floors. From then on, nodes start with a file whose defaults
+// protectTopics protects all topics. From then on, nodes start with a file whose defaults
 // would delete every record at once, while the model still demands each topic's old retention.
 func (w *World) protectTopics() {
 	for _, l := range w.ledgers {
@@ -31,19 +31,19 @@ func (w *World) protectTopics() {
 		}
 		cluster := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
 		cluster.Configs = append(cluster.Configs, edit)
-		hasFloor := func() bool {
-			_, stored := w.check.meta.image.Protections().Get(topicpolicy.FloorKey(l.t.id.Topic))
+		isProtected := func() bool {
+			_, stored := w.check.meta.image.Protections().Get(edit.Name)
 			return stored
 		}
 		w.clients.Go(func() {
-			for !hasFloor() {
+			for !isProtected() {
 				w.askController(&kmsg.IncrementalAlterConfigsRequest{
 					Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{cluster},
 				})
 				w.pause(40, 80)
 			}
 		})
-		w.await(hasFloor, fmt.Sprintf("the protected topic %s gets no retention floor", l.t.topic))
+		w.await(isProtected, fmt.Sprintf("the topic %s is not protected", l.t.topic))
 	}
 	w.hasShortDefaults = true
 }

@@ -6,7 +6,6 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/broker"
-	"weir/internal/broker/floors"
 	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/controller"
@@ -55,9 +54,7 @@ func (n *node) scaleDown(options any) {
 	case *metalog.Options:
 		o.Limits.CleanIntervalMs = 200
 	case *quorum.Options:
-		o.AtomicBytes, o.FormerSettings = s.AtomicBytes, reprieve
-	case *floors.Options:
-		o.ExpiryInterval = upkeepMs * ms
+		o.AtomicBytes = s.AtomicBytes
 	case *controller.Options:
 		o.RebalanceIntervalMs, o.RebalanceAfterReturnMs, o.Balancer = 400, 200, s.balancerOptions()
 		o.RecoveredAfterMs = w.timeoutMs(recoveredMs, scriptedRecoveredMs)

@@ -67,7 +67,8 @@ type Settings struct {
 	Drains    int  // how many brokers the operator drains at once, at most
 	AutoDrain bool // weir.auto.drain.enable
 
-	DropsSettings bool // a client removes settings, whose defaults keep less
+	DropsSettings bool      // a client removes settings, whose defaults keep less
+	Files         filesKind // how the nodes' files differ in their cleanup settings, if they do
 
 	Runaway   bool // one topic fills its disks
 	Protected bool // see protectTopics
@@ -116,6 +117,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	s.drawDrains(seed)
 	s.drawRunaway(seed)
 	s.drawLostSettings(seed)
+	s.drawFiles(seed)
 	return s, d
 }
 
@@ -228,4 +230,4 @@ const (
 )
 
 // smallestBatch must hold a broker's registration with all of its features.
-const smallestBatch = 530
+const smallestBatch = 550

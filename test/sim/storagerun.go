@@ -143,6 +143,7 @@ func (w *World) configureStorageTopic(t *kmsg.CreateTopicsRequestTopic) {
 func (w *World) startWriters() {
 	for _, t := range w.check.parts {
 		l := newLedger(w, t, topicKind(t.topic))
+		l.inheritNoPolicy()
 		w.ledgers = append(w.ledgers, l)
 		if l.kind == copiesTopic {
 			continue
@@ -165,6 +166,9 @@ func (w *World) runStorage() {
 	if w.set.Protected {
 		w.protectTopics()
 	}
+	if w.set.Files != "" {
+		w.node(addedNode).restartIn(w.between(0, 90)) // before the first hazard
+	}
 	w.after(w.between(100, 600), w.injectHazard)
 	w.pass(w.set.Length)
 	w.endHazards()
@@ -186,6 +190,9 @@ func (w *World) runStorage() {
 		return nil
 	})
 	w.floodCalmly()
+	if w.set.Files != "" {
+		w.replaceKeeper()
+	}
 	if w.set.Tiered {
 		w.exerciseTiers()
 	}
@@ -196,6 +203,9 @@ func (w *World) runStorage() {
 		w.finishTiers()
 	}
 	w.awaitExpiry()
+	if w.set.Files != "" {
+		w.chooseBriefRetention()
+	}
 	for _, l := range w.ledgers {
 		if w.isSingle() && !w.set.Tiered && l.allowsTrim() && l.retention == 0 {
 			l.damageOnlyReplica()

@@ -104,9 +104,11 @@ func (w *World) reassign(t *truth, replicas int16) {
 			brokers = slices.Insert(brokers, w.dice.IntN(len(brokers)+1), n.id)
 		}
 	}
-	target := kmsg.AlterPartitionAssignmentsRequestTopicPartition{
-		Partition: t.id.Partition, Replicas: brokers[:replicas],
-	}
+	w.askToMove(t, brokers[:replicas])
+}
+
+func (w *World) askToMove(t *truth, replicas []int32) {
+	target := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: t.id.Partition, Replicas: replicas}
 	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
 		Topic: t.topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{target},

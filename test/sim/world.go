@@ -82,6 +82,7 @@ type World struct {
 	damagedStarts string // which of a single node's files with log starts may be damaged
 
 	hasShortDefaults bool // see protectTopics
+	files            nodeFiles
 	hasOnlyDrains    bool // nothing else may shrink an ISR now
 
 	flooding *flood // while the faults last; may be nil
@@ -360,7 +361,11 @@ func (w *World) live() {
 
 // boot starts the nodes, and the admin who creates the topics.
 func (w *World) boot() {
-	for _, n := range w.nodes {
+	founders := w.nodes
+	if w.set.Files != "" {
+		founders, w.files.keepers = w.nodes[:voters], []int32{1 + int32(w.random().IntN(voters))}
+	}
+	for _, n := range founders {
 		w.after(w.between(0, 30), n.start)
 	}
 	w.admin = &admin{w: w}

@@ -62,7 +62,7 @@ var checks = []func(*Cluster) []Finding{
 	weakDefaultAcks, unmetMinimum, slowFailover, unreachableSizes, uncreatableOffsets,
 	deletedUnread, missedTombstones, missingTopics, emptySubscriptions, slowRebalances, laggingGroups, idleMembers,
 	tinyLimits, hotPartitions, outlastedRetention, unfinishedRestores, unenforcedPolicy, topicsOutsideRules,
-	uncheckedSchemas, lostRequirements, differingSettings, ignoredLines, unsafeDefaults,
+	uncheckedSchemas, lostRequirements, differingSettings, heldDefaults, ignoredLines, unsafeDefaults,
 	unknownNotices,
 }
 

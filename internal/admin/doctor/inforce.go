@@ -15,6 +15,7 @@ import (
 	"weir/internal/base/escape"
 	"weir/internal/config"
 	"weir/internal/config/inforce"
+	"weir/internal/metadata/policy"
 )
 
 // readNodeSettings reads all settings of the brokers. One of them adds the dedicated controllers' and the registered listeners.
@@ -89,7 +90,7 @@ func (r *reader) readBrokerSettings(ctx context.Context, id int32) error {
 
 func ignoredLines(c *Cluster) (out []Finding) {
 	for _, x := range inforce.FindIgnored(c.NodeSettings) {
-		loss := admin.DataLossRisk(admin.TopicKey(x.Key.Name), x.Winner.Value, &x.Line.Value)
+		loss := c.explainLoss(x.Key, x.Winner.Value, x.Line.Value)
 		apply := Cure{What: "apply the file's value", Cost: asClause(loss), LosesData: loss != "", Command: c.connectAll(x.Commands(), x.Key, loss)}
 		if apply.Command == "" {
 			apply.What += ": " + escape.Text(x.Edit())
@@ -121,16 +122,13 @@ func differingSettings(c *Cluster) (out []Finding) {
 				odd = append(odd, g.Nodes...)
 			}
 			values = append(values, fmt.Sprintf("%s %s %s", nameNodes(d.Role, g.Nodes), verbFor(len(g.Nodes), "has", "have"), g.Setting))
-			loss = cmp.Or(loss, admin.DataLossRisk(topicKey, g.Value, &best.Value))
+			loss = cmp.Or(loss, c.explainLoss(d.Key, g.Value, best.Value))
 			danger = cmp.Or(danger, admin.DataLossRisk(topicKey, best.Value, &g.Value))
 		}
 		f := Finding{
 			Severity: Advice, Title: fmt.Sprintf("%s differs on %s", d.Key.Name, nameNodes(d.Role, odd)),
-			Why:   escape.Text(strings.Join(values, "; ")) + "; which value applies changes with the node that leads or is asked",
+			Why:   escape.Text(strings.Join(values, "; ")) + "; " + c.explainDifference(d.Key, danger),
 			Cures: []Cure{{What: fmt.Sprintf("give all %ss the same value in their files, and restart those that change", d.Role)}},
-		}
-		if danger != "" {
-			f.Why += "; after such a change, " + asClause(danger)
 		}
 		if d.Key.Agreement.Protects() {
 			f.Severity = Risk
@@ -142,6 +140,19 @@ func differingSettings(c *Cluster) (out []Finding) {
 		out = append(out, f)
 	}
 	return out
+}
+
+// explainDifference says what follows when nodes differ in a key. danger is what the worse values would delete.
+func (c *Cluster) explainDifference(k *config.Key, danger string) string {
+	const changes = "which value applies changes with the node that leads or is asked"
+	isOfKafka := func(n inforce.Node) bool { return n.Broker && !n.Weir }
+	switch {
+	case policy.IsCleanupKey(k.Name) && !slices.ContainsFunc(c.NodeSettings, isOfKafka):
+		return "all brokers keep every record that one of these values keeps, so their disks may fill"
+	case danger != "":
+		return changes + "; after such a change, " + asClause(danger)
+	}
+	return changes
 }
 
 // unsafeDefaults reports defaults that suit only a trial on one machine. Writing the default into the files accepts it.

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/admin"
 	"weir/internal/config"
 	"weir/internal/config/inforce"
 )
@@ -51,7 +52,13 @@ var settingCauses = []cause{
 		c.setFiles(map[string]string{"log.retention.ms": "-1"}, safeFile, "log.retention.hours=1")
 	},
 		Advice, "log.retention.hours=1 in the file of node 1 is not in force", "will be deleted"},
-	{func(c *Cluster) { c.setFiles(nil, safeFile, "", "log.retention.ms=5000", "") }, Risk, "log.retention.ms differs on broker 2", "will be deleted"},
+	{func(c *Cluster) { c.setFiles(nil, safeFile, "", "log.retention.ms=5000", "") },
+		Risk, "log.retention.ms differs on broker 2", "keep every record"},
+	{func(c *Cluster) {
+		c.setFiles(nil, safeFile, "", "", "")
+		c.Policy.Held = admin.Former{"log.retention.ms": "-1"}
+	}, Advice, "the brokers follow log.retention.ms=-1, which none of them shows",
+		"weir cluster set log.retention.ms=-1"},
 	{func(c *Cluster) {
 		c.setFiles(nil, "log.dirs=/data", "", "", "")
 		c.NodeSettings[0].Weir = false
@@ -72,6 +79,31 @@ func TestAnotherInterBrokerListenerExplainsTheLag(t *testing.T) {
 	c.Listeners = inforce.Listeners{1: {"PLAINTEXT": "SSL"}, 2: {"PLAINTEXT": "SSL"}, 3: {"PLAINTEXT": "SSL", "OTHER": "SSL"}}
 	c.Topics[0].Partitions[0].InSync = []int32{1, 2}
 	if found := Check(c); len(found) != 1 || !strings.Contains(found[0].Why, "inter-broker listener of broker 3") {
+		t.Errorf("%+v", found)
+	}
+}
+
+func TestCureForDifferingFilesKnowsWhatTheClusterKeeps(t *testing.T) {
+	for held, wantLoss := range map[string]bool{"604800000": false, "-1": true} {
+		c := healthy()
+		c.setFiles(nil, safeFile, "", "log.retention.ms=5000", "")
+		c.Policy.Held = admin.Former{"log.retention.ms": held}
+		found := Check(c)
+		if len(found) != 1 {
+			t.Fatalf("%s: %+v", held, found)
+		}
+		cure := found[0].Cures[0]
+		if cure.LosesData != wantLoss || wantLoss && strings.Contains(cure.Command, "--yes") {
+			t.Errorf("%s: %+v", held, cure)
+		}
+	}
+}
+
+func TestBrokerOfKafkaFollowsItsOwnRetention(t *testing.T) {
+	c := healthy()
+	c.setFiles(nil, safeFile+" default.replication.factor=3", "", "log.retention.ms=5000", "")
+	c.NodeSettings[1].Weir = false
+	if found := differingSettings(c); len(found) != 1 || !strings.Contains(found[0].Why, "will be deleted") {
 		t.Errorf("%+v", found)
 	}
 }

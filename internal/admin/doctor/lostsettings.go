@@ -27,9 +27,9 @@ func refineLostSettings(c *Cluster, n Notice, f *Finding) bool {
 		f.Severity = Risk
 	}
 	f.Cures = []Cure{
-		{What: "restore the former settings", Command: r.Command(n.Broker, n.Subject) + " " + c.ConnectFlags},
+		{What: "restore the former settings", Command: r.Command(n.Subject) + " " + c.ConnectFlags},
 		{
-			What: "or wait, or set the value that you want, which acts at once",
+			What: "or set the value that you want, which acts at once",
 			Cost: "the records beyond that value are deleted", LosesData: true,
 		},
 	}

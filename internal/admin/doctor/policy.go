@@ -2,8 +2,6 @@ package doctor
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strconv"
 
 	"weir/internal/admin"
@@ -23,7 +21,6 @@ func (r *reader) readPolicy(ctx context.Context) (err error) {
 
 func unenforcedPolicy(c *Cluster) (out []Finding) {
 	p := c.Policy
-	out = checkFloors(p)
 	if p.Rules.Invalid != nil {
 		out = append(out, Finding{
 			Severity: Risk, Title: "a rule for topics is invalid, and is not enforced",
@@ -45,27 +42,6 @@ func unenforcedPolicy(c *Cluster) (out []Finding) {
 		Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone; " +
 			"a dedicated controller is also listed until it registers, which needs metadata.version 3.7-IV0"}},
 	})
-}
-
-func checkFloors(p admin.Policy) (out []Finding) {
-	if held := slices.Sorted(maps.Keys(p.HeldByFloor)); len(held) > 0 {
-		out = append(out, Finding{
-			Severity: Risk, Title: "a broker's defaults would shorten the retention of " + escape.Text(some(held)),
-			Why: escape.Text(held[0]+" is protected with "+p.HeldByFloor[held[0]]) +
-				". That broker needs more space than its defaults suggest, and deletes records if that is lifted",
-			Cures: []Cure{{What: "give all brokers the same retention defaults; to accept shorter ones and lose " +
-				"those records, lift the protection and put it back"}},
-		})
-	}
-	if len(p.WithoutFloor) > 0 {
-		out = append(out, Finding{
-			Severity: Advice, Title: "the retention of " + escape.Text(some(p.WithoutFloor)) + " has no floor yet",
-			Why: "despite the protection, a broker with shorter defaults would delete records sooner",
-			Cures: []Cure{{What: "keep the brokers' retention defaults equal until the topics have leaders, " +
-				"and these and the active controller run Weir"}},
-		})
-	}
-	return out
 }
 
 func topicsOutsideRules(c *Cluster) []Finding {

@@ -14,8 +14,8 @@ var warningRules = []noticeRule{
 		fix: `correct the topic's setting that the broker's log names after "ignoring a stored setting"`,
 	},
 	{
-		kind: notice.SettingsLost, state: true, title: "a removed setting will let %s lose records",
-		effect: "the default keeps less, so Weir follows the former value for a day, while the disks have space; " +
+		kind: notice.SettingsLost, state: true, title: "only a removed setting keeps the records of %s",
+		effect: "the default keeps less, so Weir follows the former value until somebody sets one; " +
 			"a tool that replaces all settings removes those that it does not list",
 		refine: refineLostSettings,
 	},

@@ -201,7 +201,7 @@ func (p *Plan) planSettings(judge admin.Judge, want Topic, have TopicState, curr
 	want.Config = changed
 	if isRisky && want.Protected != nil && !*want.Protected && current.Protects(want.Name) {
 		p.ConfigureUnlocked = append(p.ConfigureUnlocked, want)
-		// Between the two steps, the topic must not fall from its floor to a default below the declared value.
+		// Between the two steps, the topic must not fall to a default below the declared value.
 		want.Config = safe
 	}
 	if len(want.Config) > 0 {
@@ -266,7 +266,6 @@ func (p *Plan) planUnprotection(topic string, state *State, newPrefixes []policy
 	}
 	const text = "Without protection, the topic and its records can be deleted."
 	risks := []admin.Risk{{Kind: admin.RiskEndsProtection, Text: text}}
-	risks = append(risks, state.Judge.JudgeUnprotection(&current, topic)...)
 	p.Changes = append(p.Changes, Change{
 		Action: Remove, Kind: "protection", Name: topic, Detail: "this topic",
 		Risks: risks, Command: "weir topic unprotect " + topic + " --yes",

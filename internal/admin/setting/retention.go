@@ -43,7 +43,7 @@ func (plan *Change) judgeTopic(ctx context.Context, c *client.Client, edits []Ed
 			after[policyKey] = described[policyKey] // a lowered limit deletes despite a former policy
 		}
 		if edit.Value == nil && len(risks) > 0 && policy.IsCleanupKey(edit.Key) {
-			plan.Notef("Weir's brokers follow the removed %s for up to a day more.", edit.Key)
+			plan.Notef("Weir's brokers follow the removed %s until somebody sets a value.", edit.Key)
 		}
 		delete(after, edit.Key)
 		if value != nil {

@@ -40,7 +40,6 @@ const (
 	ReportRegistryHealth     = "weir.registry.health"
 	ReportRegistryDeleted    = "weir.registry.topic.deleted"
 	ReportFormer             = "weir.former"
-	ReportFloors             = "weir.floors"
 	ReportProtections        = "weir.protections"
 	ReportTopicProtection    = "weir.protection"
 	ReportRestoreHolds       = "weir.restore.holds"
@@ -75,6 +74,7 @@ const (
 	RetentionFloorPrefix  = "weir.protection.floor."
 	CleanupDefaultsPrefix = "weir.protection.defaults."
 	FormerSettingPrefix   = "weir.protection.former."
+	KeptDefaults          = "weir.protection.kept"
 	EmptyRegistry         = "weir.protection.registry.empty"
 )
 
@@ -108,6 +108,7 @@ const (
 
 	FeaturePartitionMemory = "weir.partition.mib"
 	FeatureUnsetMinimum    = "weir.minimum.unset"
+	FeatureCleanupPrefix   = "weir.cleanup:"
 	FeatureFlushedPrefix   = "weir.flushed."
 )
 

@@ -226,7 +226,7 @@ var specs = map[Kind]spec{
 	WarningRepeats:   {scope: Warning, message: "a warning keeps repeating", interval: keep, crowded: true, persistent: true},
 	SettingsLost: {
 		scope: Topic, level: slog.LevelWarn, crowded: true,
-		message: "a setting was removed, and its default would delete records; keeping them for a day",
+		message: "a setting was removed, and its default would delete records; keeping them until a value is set",
 	},
 
 	RemoteStoreUnusable:       {scope: Store, message: "the store of tiered storage cannot be used", level: slog.LevelError},

@@ -144,7 +144,7 @@ func hasReached(states []*group.State, c *metrics.Commit, offset int64) bool {
 
 // ResolveTopic returns the settings that a topic's logs follow on this broker.
 func ResolveTopic(img *image.Image, settings *config.Effective, topic string) *config.Topic {
-	overrides, _ := policy.ApplyFloors(img, settings.Int("node.id"), settings, topic)
+	overrides, _ := policy.Inherit(img, settings).ApplyFloors(img, topic)
 	c, _ := settings.StoredTopic(overrides) // the replicas log invalid settings
 	c.Mirrored = !img.MirrorOf(topic).Writable()
 	return c

@@ -45,6 +45,7 @@ func (c *Core) RegisterBroker(s Step, req *kmsg.BrokerRegistrationRequest) Resul
 			recs = c.leaveAtRestart(img, b, stoppedCleanly(req, stored))
 		}
 	}
+	recs = append(recs, c.keepDefaults(img, b.ID, b)...)
 	resp.BrokerEpoch = b.Epoch
 	return Result{Records: append(recs, b.Record(img.Features())), Response: resp, Atomic: true}
 }
@@ -115,6 +116,7 @@ func (c *Core) UnregisterBroker(s Step, req *kmsg.UnregisterBrokerRequest) Resul
 	recs := c.changeAll(s.Image, brokerLeft{id: id}, inISR(s.Image, id))
 	recs = append(recs, c.revokeEligibility(s.Image, id, topicset.Set{})...)
 	if registered {
+		recs = append(recs, c.keepDefaults(s.Image, id, nil)...)
 		recs = append(recs, records.Versioned{Record: &records.UnregisterBrokerRecord{BrokerID: id, BrokerEpoch: b.Epoch}})
 	}
 	recs = append(recs, forgetDrain(s.Image, id)...)

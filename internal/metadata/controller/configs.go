@@ -277,7 +277,7 @@ func (c *Core) alterResource(img *image.Image, res image.Resource, ops []configO
 		recs = append(recs, image.ConfigRecord(res, key, nil))
 	}
 	if res.Type == image.ResourceBroker {
-		if err := config.RefuseFileOnly(current, after); err != nil {
+		if err := config.RefuseUnread(current, after); err != nil {
 			return nil, invalidConfig(err)
 		}
 	}

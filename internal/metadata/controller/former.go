@@ -11,8 +11,8 @@ import (
 )
 
 // WithFormerSettings adds to the records of a step the former values of the cleanup settings that they remove. They
-// become visible together, so no replica ever follows the defaults alone.
-func (c *Core) WithFormerSettings(img *image.Image, recs []records.Versioned, untilMs int64) []records.Versioned {
+// become visible together, so no replica ever follows the defaults alone. It also removes those of deleted topics.
+func (c *Core) WithFormerSettings(img *image.Image, recs []records.Versioned) []records.Versioned {
 	var resources []image.Resource
 	changes := map[image.Resource]map[string]*string{}
 	for r := range selectCleanupChanges(recs) {
@@ -24,7 +24,7 @@ func (c *Core) WithFormerSettings(img *image.Image, recs []records.Versioned, un
 	}
 	defaults := func() policy.Defaults { return c.o.Config.Resolve(img.Configs(image.ResourceBroker, ""), nil) }
 	for _, res := range resources {
-		stored, ended := policy.PlanFormer(img, defaults, res, changes[res], untilMs)
+		stored, ended := policy.PlanFormer(img, defaults, res, changes[res])
 		for _, f := range ended {
 			recs = append(recs, protectionRecord(f.Key(), nil))
 		}
@@ -32,7 +32,32 @@ func (c *Core) WithFormerSettings(img *image.Image, recs []records.Versioned, un
 			recs = append(recs, protectionRecord(f.Key(), &f.Value))
 		}
 	}
-	return recs
+	return append(recs, forgetFormer(img, recs)...)
+}
+
+func forgetFormer(img *image.Image, recs []records.Versioned) (removals []records.Versioned) {
+	for _, v := range recs {
+		if r, isDeletion := v.Record.(*records.RemoveTopicRecord); isDeletion {
+			for _, f := range policy.ListFormerOf(img, r.TopicID) {
+				removals = append(removals, protectionRecord(f.Key(), nil))
+			}
+		}
+	}
+	return removals
+}
+
+// keepDefaults returns the record, if any, that must precede a broker's registration as next, or its end if next is
+// nil, so that the change of files deletes no records that somebody wanted to keep.
+func (c *Core) keepDefaults(img *image.Image, broker int32, next *image.Broker) []records.Versioned {
+	stored, _ := img.Protections().Get(policy.KeptKey)
+	switch kept := policy.PlanKept(img, c.o.Config.Resolve, broker, next); kept {
+	case stored:
+		return nil
+	case "":
+		return []records.Versioned{protectionRecord(policy.KeptKey, nil)}
+	default:
+		return []records.Versioned{protectionRecord(policy.KeptKey, &kept)}
+	}
 }
 
 func selectCleanupChanges(recs []records.Versioned) iter.Seq[*records.ConfigRecord] {

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -16,10 +17,7 @@ import (
 )
 
 // formerEnv completes each change of settings as the driver does.
-type formerEnv struct {
-	policyEnv
-	untilMs int64
-}
+type formerEnv struct{ policyEnv }
 
 // apply takes a resource in the form of policyEnv.send, and returns what the controller logs.
 func (e *formerEnv) apply(text string) string {
@@ -37,8 +35,7 @@ func (e *formerEnv) apply(text string) string {
 		result.Records = append(result.Records, record)
 	}
 	ReviewSettings(e.img, &result)
-	e.untilMs++
-	e.commit(Result{Records: e.core.WithFormerSettings(e.img, result.Records, e.untilMs)})
+	e.commit(Result{Records: e.core.WithFormerSettings(e.img, result.Records)})
 	return strings.Join(slices.Concat(result.Notes, result.Warnings), "\n")
 }
 
@@ -46,7 +43,7 @@ func (e *formerEnv) apply(text string) string {
 func (e *formerEnv) describe(topic string) string {
 	cluster := e.img.Configs(image.ResourceBroker, "")
 	defaults := e.core.o.Config.Resolve(cluster, e.img.Configs(image.ResourceBroker, "2"))
-	all, reprieve := policy.ApplyFloors(e.img, 2, defaults, topic)
+	all, reprieve := policy.Inherit(e.img, defaults).ApplyFloors(e.img, topic)
 	var words []string
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		if own, isSet := e.img.Configs(image.ResourceTopic, topic)[key]; !isSet || own != all[key] {
@@ -54,7 +51,7 @@ func (e *formerEnv) describe(topic string) string {
 		}
 	}
 	if reprieve != nil {
-		words = append(words, "|", reprieve.Command(2, topic))
+		words = append(words, "|", reprieve.Command(topic))
 	}
 	return strings.Join(words, " ")
 }
@@ -92,9 +89,15 @@ func TestRemovedSettingsKeepRecords(t *testing.T) {
 		{"cluster, after a purge", "@ log.retention.ms=-1; own retention.ms=5; own retention.ms; @ log.retention.ms",
 			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
 		{"broker", "@2 log.retention.ms=-1; @2 log.retention.ms",
-			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --broker 2 --yes"},
-		{"another broker", "@3 log.retention.ms=-1; @3 log.retention.ms", ""},
-		{"the broker overrides the cluster", "@ log.retention.ms=-1; @ log.retention.ms; @2 log.retention.ms=5", ""},
+			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
+		{"another broker", "@3 log.retention.ms=-1; @3 log.retention.ms",
+			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
+		{"the broker is set again", "@3 log.retention.ms=-1; @3 log.retention.ms; @3 log.retention.ms=5", ""},
+		{"the cluster ends a broker's", "@3 log.retention.ms=-1; @3 log.retention.ms; @ log.retention.ms=5", ""},
+		{"one broker does not override the cluster", "@ log.retention.ms=-1; @ log.retention.ms; @2 log.retention.ms=5",
+			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
+		{"all brokers do", "@ log.retention.ms=-1; @ log.retention.ms; @1 log.retention.ms=5; @2 log.retention.ms=5; " +
+			"@3 log.retention.ms=5; @4 log.retention.ms=5", ""},
 		{"the topic overrides the cluster", "@ log.retention.ms=-1; @ log.retention.ms; own retention.ms=5", ""},
 		{"the cluster is set again", "@ log.retention.ms=-1; @ log.retention.ms; @ log.retention.ms=5", ""},
 
@@ -151,7 +154,8 @@ func TestRemovedSettingsKeepRecords(t *testing.T) {
 		{"nor does another broker's end the cluster's",
 			"@ log.retention.ms=-1; @ log.retention.ms; @3 log.retention.ms=5",
 			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
-		{"a broker whose id begins alike", "@22 log.retention.ms=-1; @22 log.retention.ms", ""},
+		{"a broker whose id begins alike", "@22 log.retention.ms=-1; @22 log.retention.ms; @2 log.retention.ms=5",
+			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
 		{"a policy that is named twice", "own cleanup.policy=compact,compact; own cleanup.policy",
 			"cleanup.policy= | weir topic set own cleanup.policy=compact,compact --yes"},
 	} {
@@ -189,24 +193,17 @@ func TestEndOfARestoreIsNoLoss(t *testing.T) {
 	}
 }
 
-func TestLateExpiryLeavesANewerReprieve(t *testing.T) {
+func TestFormerSettingsEndWithTheirTopic(t *testing.T) {
 	e := formerEnv{policyEnv: newPolicyEnv(t)}
-	var keys []string
-	for range 2 {
-		e.apply("own retention.ms=-1")
-		e.apply("own retention.ms")
-		for f := range policy.AllFormer(e.img) {
-			keys = append(keys, f.Key())
-		}
+	for _, step := range []string{
+		"own retention.ms=-1", "own retention.ms", "@ log.retention.ms=-1", "@ log.retention.ms",
+	} {
+		e.apply(step)
 	}
-	if len(keys) != 2 {
-		t.Fatalf("got %q", keys)
-	}
-	for i, key := range keys {
-		e.change("@ "+key, "")
-		if got := e.describe("own"); (got == "") != (i == 1) {
-			t.Errorf("without %s: got %q", key, got)
-		}
+	deletion := []records.Versioned{{Record: &records.RemoveTopicRecord{TopicID: e.own}}}
+	e.commit(Result{Records: e.core.WithFormerSettings(e.img, deletion)})
+	if left := slices.Collect(policy.AllFormer(e.img)); len(left) != 1 || left[0].Owner != "cluster" {
+		t.Errorf("got %v", left)
 	}
 }
 
@@ -256,13 +253,13 @@ func TestOneRequestHoldsTheSettingsOfEachResource(t *testing.T) {
 		image.ConfigRecord(own, "retention.ms", nil), image.ConfigRecord(broker, "log.retention.ms", nil),
 		image.ConfigRecord(own, "retention.bytes", nil), image.ConfigRecord(own, "cleanup.policy", nil),
 	}
-	recs := e.core.WithFormerSettings(e.img, removals, 77)
+	recs := e.core.WithFormerSettings(e.img, removals)
 	e.commit(Result{Records: recs})
 	topic := "topic." + e.own.String()
 	want := []policy.Former{
-		{Owner: "broker.2", Setting: "log.retention.ms", Value: "9", UntilMs: 77},
-		{Owner: topic, Setting: "retention.bytes", Value: "8", UntilMs: 77},
-		{Owner: topic, Setting: "retention.ms", Value: "7", UntilMs: 77},
+		{Owner: "broker.2", Setting: "log.retention.ms", Value: "9", UntilMs: math.MaxInt64},
+		{Owner: topic, Setting: "retention.bytes", Value: "8", UntilMs: math.MaxInt64},
+		{Owner: topic, Setting: "retention.ms", Value: "7", UntilMs: math.MaxInt64},
 	}
 	if got := slices.Collect(policy.AllFormer(e.img)); !slices.Equal(got, want) || len(recs) != 7 {
 		t.Errorf("%d records store %v, want %v", len(recs), got, want)
@@ -280,7 +277,7 @@ func TestOnlyRemovalsFromTopicsAndBrokersAreHeld(t *testing.T) {
 		image.ConfigRecord(group, "retention.ms", nil),
 		{Record: &records.RemoveTopicRecord{TopicID: e.own}},
 	} {
-		if recs := e.core.WithFormerSettings(e.img, []records.Versioned{r}, 1); len(recs) != 1 {
+		if recs := e.core.WithFormerSettings(e.img, []records.Versioned{r}); len(recs) != 1 {
 			t.Errorf("%+v is followed by %+v", r.Record, recs[1].Record)
 		}
 	}

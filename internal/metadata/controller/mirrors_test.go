@@ -33,9 +33,9 @@ func newMirrorEnv(t *testing.T) *mirrorEnv {
 	return e
 }
 
-func (e *mirrorEnv) join(id int32, mirrors bool) *Error {
+func (e *mirrorEnv) join(id int32, mirrors bool, more ...image.FeatureRange) *Error {
 	req := &kmsg.BrokerRegistrationRequest{BrokerID: id, ClusterID: e.o.ClusterID, IncarnationID: uuid.Random(e.dice), LogDirs: [][16]byte{dir(int(id), 0)}}
-	features := supported()
+	features := append(supported(), more...)
 	if mirrors {
 		features = append(features, image.MirrorFeature())
 	}

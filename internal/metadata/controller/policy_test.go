@@ -306,29 +306,23 @@ func TestCompactionIsNoWayAroundTheLeastPartitions(t *testing.T) {
 	e.change("own cleanup.policy=delete", "min.partitions")
 }
 
-func TestFloorOnlyRisesAndEndsWithTheProtection(t *testing.T) {
-	const forever, brief = "delete;-1;-1;1;0;1", "delete;5;5;1;0;1"
-	e := newPolicyEnv(t)
-	key := policy.FloorKey(e.own)
-	propose := func(value, want string) {
-		t.Helper()
-		e.must(mirror.Edit{Key: key, Value: &value})
-		if got, _ := e.img.Protections().Get(key); got != want {
-			t.Errorf("after %s the floor is %q, want %q", value, got, want)
-		}
-	}
-	propose(forever, "")
+func TestFloorOfAnEarlierReleaseOutlastsItsProtection(t *testing.T) {
+	e := formerEnv{newPolicyEnv(t)}
+	e.restart(2, "")
 	e.change("@ weir.protection.prefix.o=true weir.protection.topic.own=true", "")
-	propose(brief, brief)
-	propose(forever, forever)
+	e.apply("@ " + policy.FloorKey(e.own) + "=delete;-1;-1;1;0;1 weir.protection.defaults.2=delete;5;5;1;0;1")
 	e.change("@ weir.protection.topic.own", "")
-	propose(brief, forever)
 	e.change("own retention.ms=999999999999", "retention.ms")
 	e.change("own segment.ms=5", "")
+	if got := e.describe("own"); got != "retention.ms=-1" {
+		t.Errorf("under the protection: got %q", got)
+	}
 
 	e.change("@ weir.protection.exempt.own="+e.own.String(), "")
-	propose(forever, "")
-	e.change("own retention.ms=5", "")
+	if got := e.describe("own"); got != "retention.ms=-1 | weir topic set own retention.ms=-1 --yes" {
+		t.Errorf("after the protection: got %q", got)
+	}
+	e.apply("own retention.ms=5")
 	e.change("@ weir.protection.prefix.o=true", "") // which ends the exemption
 	e.change("own retention.ms=4", "retention.ms")
 	e.change("@ weir.protection.exempt.own="+e.own.String(), "")

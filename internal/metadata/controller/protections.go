@@ -15,11 +15,9 @@ import (
 func isProtectionOp(op configOp) bool { return policy.IsKey(op.key) }
 
 // changesCoverage is false for what brokers store or remove by themselves.
-func changesCoverage(op configOp) bool {
-	return op.key != policy.EmptyRegistryKey && !policy.IsPlannedKey(op.key) && !policy.IsFormerKey(op.key)
-}
+func changesCoverage(op configOp) bool { return op.key != policy.EmptyRegistryKey }
 
-// alterProtections returns the records that set and remove protections, exemptions and retention floors.
+// alterProtections returns the records that set and remove protections and exemptions.
 func alterProtections(img *image.Image, ops []configOp) ([]records.Versioned, *Error) {
 	recs := endExemptions(img, ops)
 	for _, op := range ops {
@@ -41,9 +39,17 @@ func alterProtections(img *image.Image, ops []configOp) ([]records.Versioned, *E
 	}
 	for key, value := range sorted.All(after.Protections()) {
 		// The next change removes what does not fit. Exemptions come first, and a floor only keeps records longer.
-		if len(recs) < maxRecordsPerRequest && policy.IsObsolete(after, key, value) {
-			recs = append(recs, protectionRecord(key, nil))
+		if !policy.IsObsolete(after, key, value) {
+			continue
 		}
+		successors := policy.ListSuccessors(after, key)
+		if len(recs)+len(successors) >= maxRecordsPerRequest {
+			break
+		}
+		for _, f := range successors {
+			recs = append(recs, protectionRecord(f.Key(), &f.Value))
+		}
+		recs = append(recs, protectionRecord(key, nil))
 	}
 	return recs, nil
 }
@@ -85,8 +91,6 @@ func alterProtection(img *image.Image, op configOp) ([]records.Versioned, *Error
 	case op.kind == opDelete:
 		op.value = nil
 	case op.kind == opSet && op.key == policy.EmptyRegistryKey && len(*op.value) <= maxMarkLength:
-	case op.kind == opSet && policy.IsPlannedKey(op.key):
-		return storePlanned(img, op)
 	case op.kind == opSet && isExemption:
 		if !policy.IsExemptionValid(img, op.key, *op.value) {
 			return nil, refuse(kerr.InvalidRequest, "%.300q must name an existing topic, and be set to its id.", op.key)
@@ -98,17 +102,6 @@ func alterProtection(img *image.Image, op configOp) ([]records.Versioned, *Error
 		return nil, nil
 	}
 	return []records.Versioned{protectionRecord(op.key, op.value)}, nil
-}
-
-func storePlanned(img *image.Image, op configOp) ([]records.Versioned, *Error) {
-	merged, err := policy.MergePlanned(img, op.key, *op.value)
-	if err != nil {
-		return nil, invalidConfig(err)
-	}
-	if merged == "" {
-		return nil, nil
-	}
-	return []records.Versioned{protectionRecord(op.key, &merged)}, nil
 }
 
 func protectionRecord(key string, value *string) records.Versioned {

@@ -1,20 +1,14 @@
 package policy
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"weir/internal/base/meaning"
 	"weir/internal/config"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/uuid"
 )
 
-// A topic inherits settings from the broker that holds it, and brokers can differ. So a protected topic's cleanup
-// settings are stored, as its retention floor. No broker lets the topic inherit less.
-
+// floor has a value for each setting that decides when records are deleted. No replica keeps less than its floors.
 type floor struct {
 	policy cleanupPolicy
 	limits [5]int64 // in the order of limitKeys
@@ -28,7 +22,7 @@ const (
 	deletes
 )
 
-const policyKey, floorSeparator = "cleanup.policy", ";"
+const policyKey, brokerPolicyKey, floorSeparator = "cleanup.policy", "log.cleanup.policy", ";"
 
 // policyNames is indexed by a cleanupPolicy.
 func policyNames() []string { return []string{"", "compact", "delete", "compact,delete"} }
@@ -48,26 +42,12 @@ func cleanupKeys() []string { return append(limitKeys(), policyKey) }
 func brokerCleanupKeys() []string {
 	return []string{
 		"log.retention.ms", "log.retention.bytes", "log.cleaner.delete.retention.ms",
-		"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", "log.cleanup.policy",
+		"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", brokerPolicyKey,
 	}
 }
 
 // IsCleanupKey reports whether a key of topics or brokers decides when records are deleted.
 func IsCleanupKey(key string) bool { return Former{Setting: key}.topicKey() != "" }
-
-// FloorKey returns the config that stores a topic's retention floor.
-func FloorKey(topic uuid.UUID) string { return meaning.RetentionFloorPrefix + topic.String() }
-
-// IsFloorKey reports whether a config stores a retention floor.
-func IsFloorKey(key string) bool { return strings.HasPrefix(key, meaning.RetentionFloorPrefix) }
-
-func findFloorTopic(img *image.Image, key string) (*image.Topic, bool) {
-	id, err := uuid.Parse(strings.TrimPrefix(key, meaning.RetentionFloorPrefix))
-	if err != nil || key != FloorKey(id) {
-		return nil, false
-	}
-	return img.TopicByID(id)
-}
 
 func floorOf(t *config.Topic) floor {
 	f := floor{limits: [...]int64{
@@ -150,17 +130,6 @@ func longerOf(a, b floor) floor {
 	return a
 }
 
-// shorterOf keeps only the records that both keep.
-func shorterOf(a, b floor) floor {
-	a.policy |= b.policy
-	for i, limit := range b.limits {
-		if orUnlimited(limit) < orUnlimited(a.limits[i]) {
-			a.limits[i] = limit
-		}
-	}
-	return a
-}
-
 // override returns f with the values of resolved for the keys that a topic sets itself.
 func (f floor) override(resolved floor, overrides map[string]string) floor {
 	if _, isSet := overrides[policyKey]; isSet {
@@ -174,90 +143,12 @@ func (f floor) override(resolved floor, overrides map[string]string) floor {
 	return f
 }
 
-// needsFloor is false for a mirror, whose link sets all these keys.
-func needsFloor(img *image.Image, topic string) bool {
-	_, protected := find(img, topic)
-	return protected && img.MirrorOf(topic).Writable()
-}
-
-func findFloor(img *image.Image, topic string) (floor, bool) {
-	if !needsFloor(img, topic) {
-		return floor{}, false
-	}
-	t, exists := img.Topic(topic)
-	if !exists {
-		return floor{}, false
-	}
-	text, _ := img.Protections().Get(FloorKey(t.ID))
-	return parseFloor(text)
-}
-
-// ApplyFloor returns a topic's overrides, together with the values that replace those of a broker's defaults that would
-// delete records sooner than the topic's floor. It also returns these replacements alone.
-func ApplyFloor(img *image.Image, defaults Defaults, topic string) (all, replaced map[string]string) {
-	overrides := img.Configs(image.ResourceTopic, topic)
-	stored, found := findFloor(img, topic)
-	if !found {
-		return overrides, nil
-	}
-	resolved, _ := defaults.StoredTopic(overrides) // the replicas log invalid settings
-	own := floorOf(resolved)
-	return replaceShorter(overrides, own, longerOf(own, stored).override(own, overrides))
-}
-
-// replaceShorter returns overrides that turn own into kept, and the values that this needs. It changes nothing unless
-// own deletes records sooner.
-func replaceShorter(overrides map[string]string, own, kept floor) (all, replaced map[string]string) {
-	if findShortened(kept.toCleanup(), own.toCleanup()) == "" {
-		return overrides, nil
-	}
-	replaced = kept.toConfigs()
-	ownConfigs := own.toConfigs()
-	maps.DeleteFunc(replaced, func(key, value string) bool { return value == ownConfigs[key] })
-	all = map[string]string{}
-	maps.Copy(all, overrides)
-	maps.Copy(all, replaced)
-	return all, replaced
-}
-
-// checkFloor refuses overrides below a topic's floor, which may be longer than all the defaults that this node knows.
-func checkFloor(img *image.Image, defaults Defaults, topic string, after map[string]string) error {
-	stored, found := findFloor(img, topic)
-	if !found {
-		return nil
-	}
-	resolve := func(overrides map[string]string) cleanup {
-		all := stored.toConfigs()
-		maps.Copy(all, overrides)
-		return cleanupOf(defaults, all)
-	}
-	return checkCleanup(img, topic, resolve(FindLastingOverrides(img, topic)), resolve(after))
-}
-
-// ListAffected returns the topics whose protection, floor or former settings a delta may have changed.
-// A topic can appear twice.
-func ListAffected(img *image.Image, d *image.Delta) []*image.Topic {
-	var topics []*image.Topic
-	for _, key := range d.ChangedProtections() {
-		p, isProtection := ParseKey(key)
-		former, isFormer := parseFormer(key, "")
-		id, isOfTopic := strings.CutPrefix(former.Owner, topicOwner)
-		if p.IsPrefix || isFormer && !isOfTopic {
-			return slices.Collect(img.Topics())
-		}
-		t, found := findFloorTopic(img, key)
-		if isOfTopic {
-			t, found = findFloorTopic(img, meaning.RetentionFloorPrefix+id)
-		}
-		if isProtection {
-			t, found = img.Topic(p.Name)
-		}
-		if name, isExemption := ParseExemptionKey(key); isExemption {
-			t, found = img.Topic(name)
-		}
-		if found {
-			topics = append(topics, t)
+// applyStored returns f with the valid cleanup settings among stored broker configs.
+func (f floor) applyStored(configs map[string]string) floor {
+	for i, key := range brokerCleanupKeys() {
+		if value, isSet := configs[key]; isSet {
+			f = f.with(cleanupKeys()[i], value)
 		}
 	}
-	return topics
+	return f
 }

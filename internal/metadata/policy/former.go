@@ -3,6 +3,7 @@ package policy
 import (
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,37 +12,37 @@ import (
 	"weir/internal/base/sorted"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
 )
 
 // A client can remove a setting without meaning to, because AlterConfigs drops all that it does not list. So the
-// controller stores the former value of each removed cleanup setting, and for a while that is a floor for the topics
-// which inherit its replacement. Only brokers know their defaults, so they decide whether it has any effect.
+// controller stores the former value of each removed cleanup setting. That is a floor for the topics which inherit its
+// replacement, until somebody sets a value.
 
 // Former is a stored value that a topic, a broker or the cluster no longer has.
 type Former struct {
 	Owner   string // "topic.ID", "broker.ID" or "cluster"
 	Setting string
 	Value   string
-	UntilMs int64 // since 1970
+	UntilMs int64 // when release 0.9 would end it
 }
 
 const (
 	topicOwner, brokerOwner, clusterOwner = "topic.", "broker.", "cluster"
 	formerSeparator                       = ":"
 
+	endlessMs = math.MaxInt64
+
 	// loweredPrefix, before a limit's key in Former.Setting, marks a limit that somebody has lowered while a former
 	// policy was in force. That asks for deletion, as in a purge of a compacted topic.
 	loweredPrefix = "lowered."
 )
 
-// Key returns the config that stores f. It includes the time, so a late request to remove it cannot hit a newer one.
+// Key returns the config that stores f.
 func (f Former) Key() string {
 	fields := []string{f.Owner, f.Setting, strconv.FormatInt(f.UntilMs, 10)}
 	return meaning.FormerSettingPrefix + strings.Join(fields, formerSeparator)
 }
-
-// IsFormerKey reports whether a config stores a Former.
-func IsFormerKey(key string) bool { return strings.HasPrefix(key, meaning.FormerSettingPrefix) }
 
 // AllFormer returns the stored former settings.
 func AllFormer(img *image.Image) iter.Seq[Former] { return scanFormer(img, "") }
@@ -63,7 +64,7 @@ func scanFormer(img *image.Image, prefix string) iter.Seq[Former] {
 
 func parseFormer(key, value string) (Former, bool) {
 	fields := strings.Split(strings.TrimPrefix(key, meaning.FormerSettingPrefix), formerSeparator)
-	if !IsFormerKey(key) || len(fields) != 3 {
+	if !strings.HasPrefix(key, meaning.FormerSettingPrefix) || len(fields) != 3 {
 		return Former{}, false
 	}
 	untilMs, err := strconv.ParseInt(fields[2], 10, 64)
@@ -86,6 +87,49 @@ func (f Former) topicKey() string {
 	return ""
 }
 
+// addsTo reports whether f matters beside some defaults. A limit that keeps no more would only resist a later,
+// deliberate change of the defaults.
+func (f Former) addsTo(defaults floor) bool {
+	changed := defaults.with(f.topicKey(), f.Value)
+	return changed.policy != defaults.policy || longerOf(defaults, changed) != defaults
+}
+
+// ListFormerOf returns the former settings of a topic, which end with it.
+func ListFormerOf(img *image.Image, topic uuid.UUID) []Former {
+	return listFormer(img, topicOwner+topic.String())
+}
+
+// findReplacements returns what a resource inherits for the keys that it does not set, and whether that is known.
+func findReplacements(img *image.Image, res image.Resource) (floor, bool) {
+	if res.Type == image.ResourceTopic {
+		return findClusterDefaults(img)
+	}
+	fromFiles, isKnown := findFileDefaults(img)
+	if res.Name == "" {
+		return fromFiles, isKnown
+	}
+	return fromFiles.applyStored(img.Configs(image.ResourceBroker, "")), isKnown
+}
+
+// listRemoved returns the former settings that changes of a resource's current configs leave.
+func listRemoved(img *image.Image, res image.Resource, owner string, changes map[string]*string) (removed []Former) {
+	keys, current := brokerCleanupKeys(), img.Configs(res.Type, res.Name)
+	if res.Type == image.ResourceTopic {
+		keys, current = cleanupKeys(), FindLastingOverrides(img, res.Name) // the end of a restore loses nothing
+	}
+	for _, key := range keys {
+		value, changed := changes[key]
+		if old, had := current[key]; had && changed && value == nil {
+			removed = append(removed, Former{owner, key, old, endlessMs})
+		}
+	}
+	if len(removed) == 0 {
+		return nil
+	}
+	replacements, isKnown := findReplacements(img, res)
+	return slices.DeleteFunc(removed, func(f Former) bool { return isKnown && !f.addsTo(replacements) })
+}
+
 // findOwner is false for a mirror, which follows its source, and for the topics whose cleanup brokers decide.
 func findOwner(img *image.Image, res image.Resource) (string, bool) {
 	switch {
@@ -104,25 +148,20 @@ func findOwner(img *image.Image, res image.Resource) (string, bool) {
 // PlanFormer returns what to store and to remove together with changes of a resource's configs, in which nil is a
 // removal. It calls defaults only if it needs them.
 func PlanFormer(
-	img *image.Image, defaults func() Defaults, res image.Resource, changes map[string]*string, untilMs int64,
+	img *image.Image, defaults func() Defaults, res image.Resource, changes map[string]*string,
 ) (stored, ended []Former) {
 	owner, found := findOwner(img, res)
 	if !found {
 		return nil, nil
 	}
-	keys, current := brokerCleanupKeys(), img.Configs(res.Type, res.Name)
-	if res.Type == image.ResourceTopic {
-		keys, current = cleanupKeys(), FindLastingOverrides(img, res.Name) // the end of a restore loses nothing
-	}
-	for _, key := range keys {
-		value, changed := changes[key]
-		if old, had := current[key]; had && changed && value == nil {
-			stored = append(stored, Former{owner, key, old, untilMs})
-		}
+	stored = listRemoved(img, res, owner, changes)
+	candidates := listFormer(img, owner)
+	if owner == clusterOwner { // those of single brokers apply to the whole cluster too
+		candidates = slices.AppendSeq(candidates, scanFormer(img, brokerOwner))
 	}
 	var inForce []Former
 	_, changesPolicy := changes[policyKey]
-	for _, f := range listFormer(img, owner) {
+	for _, f := range candidates {
 		if changes[f.Setting] != nil || changesPolicy && strings.HasPrefix(f.Setting, loweredPrefix) {
 			ended = append(ended, f)
 		} else {
@@ -138,19 +177,23 @@ func PlanFormer(
 	if !slices.ContainsFunc(inForce, func(f Former) bool { return f.topicKey() == policyKey }) {
 		return stored, ended
 	}
-	resolved, _ := defaults().StoredTopic(current) // the replicas log invalid settings
+	inherited := defaults()
+	if cluster, isKnown := findClusterDefaults(img); isKnown {
+		inherited = replacedDefaults{inherited, cluster}
+	}
+	resolved, _ := inherited.StoredTopic(FindLastingOverrides(img, res.Name)) // the replicas log invalid settings
 	before := floorOf(resolved)
 	for i, key := range retentionKeys() {
 		if value := changes[key]; value != nil && before.with(key, *value).limit(i) < before.limit(i) {
-			stored = append(stored, Former{owner, loweredPrefix + key, *value, untilMs})
+			stored = append(stored, Former{owner, loweredPrefix + key, *value, endlessMs})
 		}
 	}
 	return stored, ended
 }
 
-// ListInherited returns the former settings that a topic would follow on a broker if they had not been removed, the
-// topic's own first. It includes the marks of the limits that the topic still has.
-func ListInherited(img *image.Image, broker int32, topic string) []Former {
+// listInherited returns the former settings that a topic would follow if they had not been removed, the topic's own
+// first. It includes the marks of the limits that the topic still has.
+func listInherited(img *image.Image, topic string) []Former {
 	if img.Protections().Len() == 0 {
 		return nil
 	}
@@ -158,28 +201,39 @@ func ListInherited(img *image.Image, broker int32, topic string) []Former {
 	if !found {
 		return nil
 	}
-	node := strconv.Itoa(int(broker))
-	all := slices.Concat(listFormer(img, owner), listFormer(img, brokerOwner+node), listFormer(img, clusterOwner))
+	all := slices.Concat(listFormer(img, owner), listFormerDefaults(img))
 	overrides := img.Configs(image.ResourceTopic, topic)
 	return slices.DeleteFunc(all, func(f Former) bool {
 		if key, isMark := strings.CutPrefix(f.Setting, loweredPrefix); isMark {
 			return overrides[key] != f.Value
 		}
 		_, isSetByTopic := overrides[f.topicKey()]
-		_, isSetByBroker := img.Configs(image.ResourceBroker, node)[f.Setting]
-		return isSetByTopic || f.Owner == clusterOwner && isSetByBroker
+		return isSetByTopic
 	})
 }
 
-// ApplyFloors returns the overrides that a topic's logs follow on a broker. They include its retention floor, and the
-// former settings that keep more than their replacements. If there are such settings, it describes them.
-func ApplyFloors(img *image.Image, broker int32, defaults Defaults, topic string) (map[string]string, *Reprieve) {
-	overrides, _ := ApplyFloor(img, defaults, topic)
-	former := ListInherited(img, broker, topic)
+// listFormerDefaults returns the former settings of brokers and of the cluster, unless every broker has its own value.
+func listFormerDefaults(img *image.Image) []Former {
+	all := slices.AppendSeq(slices.Collect(scanFormer(img, brokerOwner)), scanFormer(img, clusterOwner))
+	return slices.DeleteFunc(all, func(f Former) bool {
+		for b := range img.Brokers() {
+			if _, isSet := img.Configs(image.ResourceBroker, strconv.Itoa(int(b.ID)))[f.Setting]; !isSet {
+				return false
+			}
+		}
+		return img.NumBrokers() > 0
+	})
+}
+
+// ApplyFloors returns the overrides that a topic's logs follow. They include those of ApplyFloor, and the former
+// settings that keep more than their replacements. If there are such settings, it describes them.
+func (in Inheritance) ApplyFloors(img *image.Image, topic string) (map[string]string, *Reprieve) {
+	overrides, _ := in.ApplyFloor(img, topic)
+	former := listInherited(img, topic)
 	if len(former) == 0 {
 		return overrides, nil
 	}
-	own, kept := keepFormer(defaults, overrides, former)
+	own, kept := keepFormer(in.own, overrides, former)
 	all, replaced := replaceShorter(overrides, own, kept)
 	if replaced == nil {
 		return overrides, nil
@@ -201,21 +255,18 @@ func keepFormer(defaults Defaults, overrides map[string]string, former []Former)
 // FormerKey, in a DescribeConfigs, returns a row for each result of ListHeld, named FormerKey, a dot and the setting.
 const FormerKey = meaning.ReportFormer
 
-// ListHeld returns the values that removed settings keep in force, by the keys of a topic, a broker or the cluster.
-// Setting such a key ends that. For a topic, they are the values that keep more than the defaults.
+// ListHeld returns the values that are in force although a description may not show them, by the keys of a topic, a
+// broker or the cluster. For a topic, they are the removed settings that keep more than the defaults. The others also
+// have the cluster's defaults that keep more than some broker's file. Setting such a key can end that.
 func ListHeld(img *image.Image, defaults Defaults, res image.Resource) map[string]string {
-	owner, found := findOwner(img, res)
-	if !found || img.Protections().Len() == 0 {
+	if _, found := findOwner(img, res); !found {
 		return nil
 	}
 	if res.Type == image.ResourceTopic {
 		return listHeldOfTopic(img, defaults, res.Name)
 	}
 	held := map[string]string{}
-	for _, f := range slices.Concat(listFormer(img, clusterOwner), listFormer(img, owner)) {
-		if _, isSet := img.Configs(res.Type, res.Name)[f.Setting]; isSet {
-			continue
-		}
+	for _, f := range slices.Concat(listFormerDefaults(img), listBeyondFiles(img)) {
 		key := f.topicKey()
 		kept := floor{}.with(key, f.Value)
 		if other, isHeld := held[f.Setting]; isHeld {
@@ -226,17 +277,30 @@ func ListHeld(img *image.Image, defaults Defaults, res image.Resource) map[strin
 	return held
 }
 
-func listHeldOfTopic(img *image.Image, defaults Defaults, topic string) map[string]string {
-	var former []Former
-	t, _ := img.Topic(topic) // findOwner has found it
-	_, replicas := listHolders(t)
-	for _, broker := range replicas {
-		former = append(former, ListInherited(img, broker, topic)...)
+// listBeyondFiles returns the defaults that the files give the cluster, where one file alone would keep less.
+func listBeyondFiles(img *image.Image) (beyond []Former) {
+	fromFiles, isKnown := findFileDefaults(img)
+	if !isKnown {
+		return nil
 	}
+	files, values := listFiles(img, noBroker), fromFiles.toConfigs()
+	for i, key := range cleanupKeys() {
+		f := Former{Setting: brokerCleanupKeys()[i], Value: values[key]}
+		_, isStored := img.Configs(image.ResourceBroker, "")[f.Setting]
+		keepsLess := func(own file) bool { return own.isKnown && f.addsTo(own.toFloor()) }
+		if !isStored && slices.ContainsFunc(files, keepsLess) {
+			beyond = append(beyond, f)
+		}
+	}
+	return beyond
+}
+
+func listHeldOfTopic(img *image.Image, defaults Defaults, topic string) map[string]string {
+	former := listInherited(img, topic)
 	if len(former) == 0 {
 		return nil
 	}
-	overrides, _ := ApplyFloor(img, defaults, topic)
+	overrides, _ := Inherit(img, defaults).ApplyFloor(img, topic)
 	own, kept := keepFormer(defaults, overrides, former)
 	_, replaced := replaceShorter(overrides, own, kept)
 	return replaced
@@ -265,7 +329,6 @@ func (f floor) applyLowered(own floor, former []Former) floor {
 type Reprieve struct {
 	Owner    string   // "topic", "broker" or "cluster"
 	Settings []string // as KEY=VALUE
-	UntilMs  int64    // when the first of them ends
 }
 
 // describeReprieve leaves out the limits that keep less than the defaults, because restoring those would delete.
@@ -273,25 +336,21 @@ func describeReprieve(own floor, former []Former) *Reprieve {
 	keepsMore := func(f Former) bool { return longerOf(own, own.with(f.topicKey(), f.Value)) != own }
 	owner := former[slices.IndexFunc(former, keepsMore)].Owner
 	kind, _, _ := strings.Cut(owner, ".")
-	r := &Reprieve{Owner: kind, UntilMs: unlimited}
+	r := &Reprieve{Owner: kind}
 	for _, f := range former {
 		isOtherPolicy := own.with(f.topicKey(), f.Value).policy != own.policy
 		if f.Owner == owner && (keepsMore(f) || isOtherPolicy) {
 			r.Settings = append(r.Settings, f.Setting+"="+strings.Join(strings.Fields(f.Value), ""))
-			r.UntilMs = min(r.UntilMs, f.UntilMs)
 		}
 	}
 	return r
 }
 
 // Command returns the command that restores the settings, without the flags for a connection.
-func (r Reprieve) Command(broker int32, topic string) string {
+func (r Reprieve) Command(topic string) string {
 	settings := strings.Join(r.Settings, " ")
-	switch r.Owner + "." {
-	case topicOwner:
+	if r.Owner+"." == topicOwner {
 		return fmt.Sprintf("weir topic set %s %s --yes", topic, settings)
-	case brokerOwner:
-		return fmt.Sprintf("weir cluster set %s --broker %d --yes", settings, broker)
 	}
 	return fmt.Sprintf("weir cluster set %s --yes", settings)
 }

@@ -20,8 +20,7 @@ func twoTopics() []records.Versioned {
 	return append(protectedTopic()[:2], second)
 }
 
-// formerRecords takes items such as "t:retention.ms=5" or "broker.2:log.retention.ms=5". The first one ends at 100, and
-// each further one a millisecond sooner.
+// formerRecords takes items such as "t:retention.ms=5" or "broker.2:log.retention.ms=5". Their times are long past.
 func formerRecords(items string) (recs []records.Versioned) {
 	for i, item := range strings.Fields(items) {
 		owner, setting, _ := strings.Cut(item, ":")
@@ -64,13 +63,13 @@ func TestHeldValuesAreThoseThatKeepMost(t *testing.T) {
 		{"gone", "cluster:log.retention.ms=11", ""},
 		{"t", "broker.1:log.retention.ms=12 broker.2:log.retention.ms=11", "retention.ms=12"},
 		{"t", "broker.1:log.retention.ms=11 broker.2:log.retention.ms=12", "retention.ms=12"},
-		{"t", "broker.3:log.retention.ms=12", ""},
-		{"@", "cluster:log.retention.ms=5 broker.1:log.retention.ms=6 t:retention.ms=7", "log.retention.ms=5"},
+		{"t", "broker.3:log.retention.ms=12", "retention.ms=12"},
+		{"@", "cluster:log.retention.ms=5 broker.1:log.retention.ms=6 t:retention.ms=7", "log.retention.ms=6"},
 		{"@1", "cluster:log.retention.ms=5 broker.1:log.retention.ms=6", "log.retention.ms=6"},
 		{"@1", "cluster:log.retention.ms=-1 broker.1:log.retention.ms=6", "log.retention.ms=-1"},
 		{"@1", "cluster:log.cleanup.policy=compact", "log.cleanup.policy=compact"},
 		{"@1", "cluster:log.cleanup.policy=compact broker.1:log.cleanup.policy=delete", "log.cleanup.policy="},
-		{"@3", "cluster:log.retention.bytes=5 cluster:log.retention.ms=6", "log.retention.ms=6"},
+		{"@3", "cluster:log.retention.bytes=5", "log.retention.bytes=5"},
 	} {
 		img := buildImage(t, append(append(twoTopics(), setByThird), formerRecords(x.former)...)...)
 		res := image.Resource{Type: image.ResourceTopic, Name: x.resource}
@@ -91,25 +90,26 @@ func TestHeldValuesAreThoseThatKeepMost(t *testing.T) {
 	}
 }
 
-func TestReprieveEndsWithTheFirstSettingThatItNames(t *testing.T) {
+func TestReprieveNamesTheSettingsOfOneOwner(t *testing.T) {
 	recs := formerRecords("t:retention.ms=11 t:retention.bytes=7 t:delete.retention.ms=1 cluster:log.retention.ms=12")
 	recs = append(recs, clusterRecord(Former{
 		Owner: topicOwner + uuid.UUID{1}.String(), Setting: policyKey, UntilMs: 200,
 	}.Key(), "compact, delete"))
 	defaults := loadDefaults(t, "log.retention.ms=10 log.retention.bytes=5")
-	_, r := ApplyFloors(buildImage(t, append(twoTopics(), recs...)...), 1, defaults, "t")
+	img := buildImage(t, append(twoTopics(), recs...)...)
+	_, r := Inherit(img, defaults).ApplyFloors(img, "t")
 	want := []string{"cleanup.policy=compact,delete", "retention.bytes=7", "retention.ms=11"}
-	if r == nil || r.Owner != "topic" || r.UntilMs != 99 || !slices.Equal(r.Settings, want) {
+	if r == nil || r.Owner != "topic" || !slices.Equal(r.Settings, want) {
 		t.Errorf("got %+v", r)
 	}
 }
 
 func TestFormerSettingsAddToTheFloorOfAProtectedTopic(t *testing.T) {
-	before := loadDefaults(t, "log.retention.ms=20")
 	after := loadDefaults(t, "log.retention.ms=10 log.retention.bytes=5")
-	protected := settleFloors(t, protectedTopic(), before, before)
+	protected := append(protectedTopic(), clusterRecord(FloorKey(uuid.UUID{1}), "delete;20;-1;0;0;1"))
 	for former, want := range map[string]string{"": "20", "t:retention.ms=15": "20", "t:retention.ms=30": "30"} {
-		all, _ := ApplyFloors(buildImage(t, slices.Concat(protected, formerRecords(former))...), 1, after, "t")
+		img := buildImage(t, slices.Concat(protected, formerRecords(former))...)
+		all, _ := Inherit(img, after).ApplyFloors(img, "t")
 		if all["retention.ms"] != want || all["retention.bytes"] != "-1" {
 			t.Errorf("with %q: got %v", former, all)
 		}
@@ -126,8 +126,7 @@ func TestFormerSettingAffectsTheTopicsThatCanInheritIt(t *testing.T) {
 		{former("topic." + uuid.UUID{9}.String() + ":retention.ms=5"), nil},
 		{former("broker.1:log.retention.ms=5"), []string{"t", "u"}},
 		{former("cluster:log.retention.ms=5"), []string{"t", "u"}},
-		{clusterRecord(Protection{Name: "u"}.Key(), On), []string{"u"}},
-		{clusterRecord(Protection{Name: "u", IsPrefix: true}.Key(), On), []string{"t", "u"}},
+		{clusterRecord(Protection{Name: "u", IsPrefix: true}.Key(), On), nil},
 	} {
 		d := image.NewDelta(buildImage(t, twoTopics()...))
 		if err := d.Replay(x.change); err != nil {
@@ -160,7 +159,7 @@ func TestOnlyALimitThatIsLoweredUnderAFormerPolicyIsMarked(t *testing.T) {
 			key, value, _ := strings.Cut(pair, "=")
 			changes[key] = &value
 		}
-		stored, _ := PlanFormer(img, defaults, image.Resource{Type: image.ResourceTopic, Name: "t"}, changes, 1)
+		stored, _ := PlanFormer(img, defaults, image.Resource{Type: image.ResourceTopic, Name: "t"}, changes)
 		var got []string
 		for _, f := range stored {
 			got = append(got, f.Setting+"="+f.Value)

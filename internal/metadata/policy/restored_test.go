@@ -19,9 +19,9 @@ func TestFloorOfARestoredTopicIsItsHeldRetention(t *testing.T) {
 	defaults := loadDefaults(t, "log.retention.ms=5000")
 	recs := append(protectedTopic(), override(new("-1"))...)
 	recs = append(recs, clusterRecord(hold.RetentionPrefix(uuid.UUID{1})+"i5000.i-1", hold.Value))
-	recs = settleFloors(t, recs, defaults, defaults)
+	recs = append(recs, clusterRecord(FloorKey(uuid.UUID{1}), "delete;5000;-1;0;0;1"))
 	img := buildImage(t, recs...)
-	if all, _ := ApplyFloor(img, defaults, "t"); all["retention.ms"] != "-1" {
+	if all, _ := Inherit(img, defaults).ApplyFloor(img, "t"); all["retention.ms"] != "-1" {
 		t.Errorf("the held topic has %v", all)
 	}
 
@@ -29,8 +29,8 @@ func TestFloorOfARestoredTopicIsItsHeldRetention(t *testing.T) {
 	if err := CheckSettings(img, resolve, resource, nil); err != nil {
 		t.Error(err)
 	}
-	recs = settleFloors(t, append(recs, override(nil)...), defaults, defaults)
-	if _, replaced := ApplyFloor(buildImage(t, recs...), defaults, "t"); len(replaced) > 0 {
+	img = buildImage(t, append(recs, override(nil)...)...)
+	if _, replaced := Inherit(img, defaults).ApplyFloor(img, "t"); len(replaced) > 0 {
 		t.Errorf("after the restore, the floor imposes %v", replaced)
 	}
 }

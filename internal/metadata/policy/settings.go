@@ -25,6 +25,9 @@ type Resolve func(cluster, broker map[string]string) Defaults
 // CheckSettings refuses new configs of a topic, a broker or the cluster if any broker would then delete the records of
 // a protected topic sooner. after has all the configs that the resource would have.
 func CheckSettings(img *image.Image, resolve Resolve, res image.Resource, after map[string]string) error {
+	if fromFiles, isKnown := findFileDefaults(img); isKnown {
+		resolve = replaceFile(resolve, fromFiles)
+	}
 	switch {
 	case res.Type == image.ResourceTopic && Explain(img, res.Name) != "":
 		return checkOverrides(img, resolve, res.Name, after)

@@ -165,8 +165,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 			r.Records = nil // the reserve is for records that free space
 		}
 		controller.ReviewSettings(v.State, &r)
-		untilMs := n.o.ClockGuard.Bounds().StampMs(v.Now) + n.o.FormerSettings.Milliseconds()
-		r.Records = n.o.Core.WithFormerSettings(v.State, r.Records, untilMs)
+		r.Records = n.o.Core.WithFormerSettings(v.State, r.Records)
 		r.Records = n.o.Core.WithMinimums(v.State, r.Records)
 		r.Records = v.State.WithLosses(r.Records, v.Now.UnixMilli())
 		size, err := encodedSize(r.Records)

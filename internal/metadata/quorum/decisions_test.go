@@ -1,15 +1,12 @@
 package quorum
 
 import (
-	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"weir/internal/base/meaning"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -53,24 +50,6 @@ func TestOnlyAnUncleanElectionIsCountedAndStoresALoss(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestRemovedSettingKeepsRecordsForADay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newNet(t)
-		m := startCrowded(t, w)
-		defer w.stop(m)
-		topic := image.Resource{Type: image.ResourceTopic, Name: "t"}
-		commitDecision(t, m, image.ConfigRecord(topic, "retention.ms", new("-1")))
-		commitDecision(t, m, image.ConfigRecord(topic, "retention.ms", nil))
-		former := slices.Collect(policy.AllFormer(m.Images().Image()))
-		if len(former) != 1 || former[0].Value != "-1" {
-			t.Fatalf("the former settings are %+v", former)
-		}
-		if left := time.Until(time.UnixMilli(former[0].UntilMs)); left.Round(time.Minute) != 24*time.Hour {
-			t.Errorf("the setting ends in %v", left)
-		}
-	})
 }
 
 func TestMinimumOfASmallTopicFollowsTheClusters(t *testing.T) {

@@ -4,14 +4,13 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/policy"
 )
 
-func TestRemovedSettingIsHeldForADay(t *testing.T) {
+func TestRemovedSettingIsHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, newDisk(t), 1<<30)
 		defer n.stop(t)
@@ -24,11 +23,10 @@ func TestRemovedSettingIsHeldForADay(t *testing.T) {
 			}
 			do[*kmsg.AlterConfigsResponse](t, n, &kmsg.AlterConfigsRequest{Resources: resources})
 		}
-		end := time.Now().Add(24 * time.Hour)
 		synctest.Wait()
 		held := slices.Collect(policy.AllFormer(n.Images().Image()))
-		if len(held) != 1 || held[0].Value != "-1" || end.Sub(time.UnixMilli(held[0].UntilMs)).Abs() > time.Second {
-			t.Errorf("got %+v, want it to end at %d", held, end.UnixMilli())
+		if len(held) != 1 || held[0].Value != "-1" {
+			t.Errorf("got %+v", held)
 		}
 	})
 }

@@ -77,8 +77,6 @@ type Options struct {
 	// into one batch; more are wrapped in a metadata transaction. 0: 1 MiB, which is
 	// below every batch limit that Kafka accepts for its log.
 	AtomicBytes int
-	// FormerSettings is how long a removed setting still keeps records. 0: a day.
-	FormerSettings time.Duration
 }
 
 // Node is the quorum side of one node.
@@ -127,9 +125,6 @@ type Node struct {
 func New(o Options) *Node {
 	if o.AtomicBytes == 0 {
 		o.AtomicBytes = 1 << 20
-	}
-	if o.FormerSettings == 0 {
-		o.FormerSettings = 24 * time.Hour
 	}
 	n := &Node{o: o, images: newImages(o.Clock, o.Log), loader: image.NewLoader(image.New())}
 	n.lanes.turns = (*limit.Set)(nil).Register(limit.Spec{Max: maxForwarded}) // not reported: waiting here is ordinary

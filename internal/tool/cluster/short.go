@@ -231,6 +231,9 @@ func Set(ctx context.Context, s *short.Session, broker int32, args []string) err
 		if config.IsFileOnly(edit.Key) { // Apache Kafka would store it
 			return &cli.Failure{Text: "only a file can set " + edit.Key, Hint: editFiles, Code: 1}
 		}
+		if reason := config.ExplainMisplaced(edit.Key, *edit.Value); reason != "" { // and so would this
+			return cli.Failf("%s", reason)
+		}
 		hintAtFileKey(s, edit)
 	}
 	return configure(ctx, s, broker, edits)

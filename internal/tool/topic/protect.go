@@ -5,13 +5,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/policy"
@@ -59,7 +57,7 @@ func Protect(ctx context.Context, s *short.Session, names, prefixes []string) er
 	}
 	reportProtections(ctx, s, "Protected", wanted)
 	if current.Supported {
-		awaitFloors(ctx, s, wanted)
+		awaitProtections(ctx, s, wanted)
 	}
 	return nil
 }
@@ -72,22 +70,14 @@ func previewProtections(ctx context.Context, s *short.Session, wanted []policy.P
 	return s.EndDryRun()
 }
 
-// awaitFloors warns unless the protected topics soon have retention floors.
-func awaitFloors(ctx context.Context, s *short.Session, wanted []policy.Protection) {
-	const timeout, interval = 3 * time.Second, 50 * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	isOutside := func(topic string) bool { return len(policy.SelectCovering(wanted, topic)) == 0 }
-	for ctx.Err() == nil {
+// awaitProtections waits briefly until a broker shows the protections, so that the next command finds them.
+func awaitProtections(ctx context.Context, s *short.Session, wanted []policy.Protection) {
+	isCovered := func(topic string) bool { return len(policy.SelectCovering(wanted, topic)) > 0 }
+	admin.Await(ctx, func() bool {
 		current, err := admin.ReadPolicy(ctx, s.Client)
 		isUnknown := func(p policy.Protection) bool { return !slices.Contains(current.Protections, p) }
-		waiting := slices.DeleteFunc(slices.Concat(current.WithoutFloor, current.Exempt), isOutside)
-		if err == nil && len(waiting) == 0 && !slices.ContainsFunc(wanted, isUnknown) {
-			return
-		}
-		clock.Sleep(ctx, clock.System{}, interval)
-	}
-	s.Errorf("Note: the retention of some topics may still follow their brokers' defaults; weir doctor names them.")
+		return err == nil && !slices.ContainsFunc(current.Exempt, isCovered) && !slices.ContainsFunc(wanted, isUnknown)
+	})
 }
 
 func reportProtections(ctx context.Context, s *short.Session, verb string, wanted []policy.Protection) {

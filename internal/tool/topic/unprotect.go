@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"weir/internal/admin"
@@ -46,7 +45,6 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 		exempted = append(exempted, t.Name)
 	}
 	after.Exempt = slices.Concat(after.Exempt, exempted)
-	risks := judgeLifting(s.NewJudge(ctx), wanted, after, isHidden)
 	isAbsent := func(p policy.Protection) bool { return current.Supported && !slices.Contains(current.Protections, p) }
 	lifted := slices.DeleteFunc(slices.Clone(wanted), isAbsent)
 	if err := s.PrintData(tabulateProtections(lifted, exempted...)); err != nil {
@@ -57,7 +55,7 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 			s.Reportf("Would remove the protection of %s.", nameProtection(p))
 		}
 	}
-	if err := s.ConfirmRisks(ctx, risks, "lift the protection"); err != nil {
+	if err := s.ConfirmIfWarned(ctx, "lift the protection"); err != nil {
 		return err
 	}
 	if err := admin.LiftProtections(ctx, s.Client, wanted, exempt); err != nil {
@@ -91,24 +89,6 @@ func checkUnprotected(ctx context.Context, s *short.Session, names []string) (er
 		return err == nil
 	})
 	return err
-}
-
-// judgeLifting returns the risks of topics that fall back to their brokers' defaults.
-func judgeLifting(judge admin.Judge, lifted []policy.Protection, after admin.Policy, isHidden bool) []admin.Risk {
-	var risks []admin.Risk
-	for _, topic := range slices.DeleteFunc(slices.Sorted(maps.Keys(after.HeldByFloor)), after.Protects) {
-		risks = append(risks, judge.JudgeUnprotection(&after, topic)...)
-	}
-	for _, p := range lifted {
-		switch {
-		case !isHidden:
-		case p.IsPrefix:
-			risks = append(risks, admin.JudgeHiddenPrefix(p.Name)...)
-		default:
-			risks = append(risks, judge.JudgeUnprotection(nil, p.Name)...)
-		}
-	}
-	return risks
 }
 
 // planExemptions returns the named topics that would still be protected.

@@ -18,6 +18,24 @@ func TestRemovedSettings(t *testing.T) {
 			"weir cluster unset $S log.retention.ms --broker 2 --yes",
 	} {
 		r.Run(cause)
-		r.Follow(advice.Step{Finding: "a removed setting will let t", Fix: "restore the former settings"})
+		r.Follow(advice.Step{Finding: "removed setting keeps the records of t", Fix: "restore the former settings"})
+	}
+}
+
+func TestRetentionThatNoFileHasAnyMore(t *testing.T) {
+	const finding = "which none of them shows"
+	longer := map[string]string{"log.retention.hours": "-1", "log.cleaner.delete.retention.ms": "999999999"}
+	for key, step := range map[string]advice.Step{
+		"log.retention.hours":             {Finding: finding, Fix: "store the value that is in force"},
+		"log.cleaner.delete.retention.ms": {Finding: finding, Fix: "or store the shorter one"},
+	} {
+		t.Run(key, func(t *testing.T) {
+			props := map[string]string{key: longer[key]}
+			r := advice.Start(t, testnode.ClusterOptions{Members: advice.Brokers(1), Props: props})
+			r.Topic("t", "1")
+			r.Node(1).UnsetProp(t, key)
+			r.Node(1).Restart(t)
+			r.Follow(step)
+		})
 	}
 }

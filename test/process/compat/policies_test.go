@@ -35,7 +35,6 @@ func (r release) writePolicies(t *testing.T, binary string) {
 
 func (r release) enforcePolicies(t *testing.T, binary string) facts {
 	s := fixture{release: r, layout: policies}.restore(t, binary).start(t)
-	s.cluster.awaitFloor(t) // format version 5 has protections without floors
 	f := s.topicState()
 	for _, tc := range []struct {
 		topic       string

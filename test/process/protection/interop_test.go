@@ -58,7 +58,6 @@ func TestBrokerProtectsUnderApacheKafkasController(t *testing.T) {
 	broker.EnableRegistry(t)
 	c.Start(t)
 	createOrders(t, broker, "")
-	awaitFloors(t, broker)
 	expect(t, broker, "topics --delete --topic orders", 1, lift)
 	await(t, broker, "doctor", 1, "1 node cannot enforce")
 

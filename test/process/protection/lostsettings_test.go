@@ -12,7 +12,7 @@ import (
 	"weir/test/harness/testnode"
 )
 
-const lostTitle = "a removed setting will let orders lose records"
+const lostTitle = "only a removed setting keeps the records of orders"
 
 // briefProps has defaults that delete every record at once.
 func briefProps() map[string]string {
@@ -94,7 +94,7 @@ func TestEndingTheHoldOfARemovedSettingNeedsConsent(t *testing.T) {
 	await(t, n, "topic config brief retention.ms", 0, "7d")
 	const ends = "This change ends that"
 	expect(t, n, "topic set orders retention.ms=7d", 1, ends)
-	expect(t, n, "topic set orders retention.ms=29d", 1, "as with 30d")
+	expect(t, n, "topic set orders retention.ms=29d", 1, "were 30d")
 	expect(t, n, "topic set states cleanup.policy=delete", 1, ends)
 	file := filepath.Join(t.TempDir(), "orders.yaml")
 	must(t, os.WriteFile(file, []byte("topics: {orders: {config: {retention.ms: 7d}}}"), 0o600))
@@ -136,19 +136,16 @@ func TestNewTopicWithATinyLimitGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestRemovedRetentionEndsWhenAFollowerLacksSpace(t *testing.T) {
+func TestRemovedRetentionHoldsUntilAValueIsSet(t *testing.T) {
 	t.Parallel()
-	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: advice.Brokers(2), Props: briefProps(), Faulty: true})
-	c.Start(t)
-	n := c.Node(1)
-	for _, line := range []string{"orders --replica-assignment 1:2", "local --replica-assignment 1"} {
-		expect(t, n, "topics --create --config retention.ms=-1 --topic "+line, 0, "")
-		topic, _, _ := strings.Cut(line, " ")
-		produceOld(t, n, topic)
-		expect(t, n, "topic unset "+topic+" retention.ms --yes", 0, "")
-	}
-	await(t, n, "doctor --quick", 1, lostTitle)
-	c.Node(2).Faults(t, "free * ENOSPC")
+	n := startNode(t, briefProps())
+	expect(t, n, "topic create orders -c retention.ms=-1", 0, "")
+	produceOld(t, n, "orders")
+	expect(t, n, "topic unset orders retention.ms --yes", 0, "")
+	expect(t, n, "cluster set log.retention.ms=2 --yes", 0, "")
+	expectOrdersKept(t, n, "control")
+	expect(t, n, "topic set orders retention.ms=2 --yes", 0, "")
 	awaitStart(t, n, "orders", 1)
-	awaitStart(t, n, "local", 0)
+	expect(t, n, "topic unset orders retention.ms --yes", 0, "")
+	advice.New(t, n).AwaitGone(lostTitle)
 }
