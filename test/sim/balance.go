@@ -56,6 +56,8 @@ func (w *World) interruptBalancer() {
 		return
 	}
 	w.run(w.clock.Now().Add(w.between(0, 120)), nil)
+	// After the crash of its only in-sync replica, a partition rightly waits for the dead broker's log.
+	w.awaitTwoInSync(w.check.parts)
 	for _, n := range w.nodes {
 		if n.up && n.q.Active() {
 			n.kill(false)
