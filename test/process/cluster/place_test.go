@@ -52,13 +52,9 @@ func TestRestingGroupKeepsItsPlaceAmongAbandonedOnes(t *testing.T) {
 		abandoned = append(abandoned, fmt.Sprint("job-", i))
 	}
 	commitAged(t, n, 2000*day, abandoned...)
-	testnode.Until(t, testnode.Patience, "abandoned groups have made room", func() error {
-		groups, err := admin.ListGroups(ctx)
-		if len(groups) > len(abandoned) {
-			return fmt.Errorf("there are %d groups", len(groups))
-		}
-		return err
-	})
+	deleted, err := admin.DeleteGroups(ctx, abandoned...) // which fails for one that has given way
+	noError(t, err)
+	noError(t, deleted.Error())
 
 	_, err = admin.CreatePartitions(ctx, 1, "t")
 	noError(t, err)
