@@ -2,7 +2,6 @@ package group
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"weir/internal/metadata/image"
@@ -79,10 +78,10 @@ func (c *Core) applySurvey(s Step, g *groupStarts, asked []image.PartitionID, re
 		return
 	}
 	ts := g.topics[t.ID]
-	// A retry is no new chance to commit, and neither is a partition that the members do not know of.
-	countAssigned := sync.OnceValue(func() int32 { return s.State.knownPartitions(g.id, t) })
+	// A retry is no new chance to commit.
 	mayMiss := !ts.isRetry && !s.commitsTo(g.id, t)
 	ts.surveyAt, ts.isRetry = s.Now.Add(surveyInterval), false
+	var missed []*start
 	for _, id := range asked {
 		i, found := ts.search(id.Partition)
 		if !found {
@@ -97,8 +96,16 @@ func (c *Core) applySurvey(s Step, g *groupStarts, asked []image.PartitionID, re
 			st.offset = offset
 		case st.offset == unsurveyed:
 			st.misses = maxMisses
-		case mayMiss && st.partition < countAssigned():
-			st.misses++
+		case mayMiss:
+			missed = append(missed, st)
+		}
+	}
+	if len(missed) > 0 { // reading the assignment is slow in a large group
+		assigned := s.State.knownPartitions(g.id, t)
+		for _, st := range missed {
+			if st.partition < assigned { // the members may not know of an added one yet
+				st.misses++
+			}
 		}
 	}
 	ts.remove(func(st start) bool { return st.misses >= maxMisses })
