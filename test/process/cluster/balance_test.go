@@ -198,6 +198,8 @@ func interruptBalancing(t *testing.T, system testnode.System) {
 	s.requireWeir(t, "reassign-partitions --list", 0, "No partition reassignments")
 	s.awaitThrottles(t, 1)
 	interrupt("rebalance", syscall.SIGKILL) // it has moves only if the cordon is gone
+	s.requireWeir(t, "rebalance --sample 0", 0, "at up to 1 B/s")
+	s.requireWeir(t, "move throttle 50MB/s", 0, "") // or the resumed run would never end
 	r.Follow(advice.Step{Finding: "weir rebalance is running or was killed", Fix: "resume it", Prints: "an unfinished run"})
 	s.requireWeir(t, "rebalance", 0, "nothing to move")
 	s.requireWeir(t, "decommission 2 --execute", 0, "broker 2 is empty")
