@@ -44,9 +44,12 @@ type Placer struct {
 	strays *strays
 }
 
-// Reload follows a topic that has gained partitions. Its producers keep their hash, so the sample stays true.
+// Reload follows a topic that has gained partitions. Its producers keep their hash, but may move each key.
 func (p *Placer) Reload(ctx context.Context) error {
 	p.strays = nil
+	if p.sample != nil {
+		p.sample.settled = nil
+	}
 	return p.Reader.Reload(ctx)
 }
 

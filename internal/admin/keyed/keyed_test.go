@@ -72,7 +72,8 @@ func TestHashesThatFit(t *testing.T) {
 		"mixed":   {6, []writer{hashed(300, CRC32, 6), hashed(40, Murmur2, 6)}, nil},
 		"a stray": {6, []writer{hashed(40, CRC32, 6), custom(2, 6)}, nil},
 		"custom":  {6, []writer{custom(300, 6)}, nil},
-		"grown":   {10, []writer{hashed(50, CRC32, 3)}, nil},
+		"grown":   {10, []writer{hashed(50, CRC32, 3)}, []Hash{CRC32}},
+		"growing": {10, []writer{hashed(50, CRC32, 3), hashed(50, CRC32, 10)}, nil},
 	}
 	for _, h := range Hashes() {
 		for _, count := range []int{3, 6, 1000} {
@@ -109,6 +110,18 @@ func TestFewKeysNeverMisplace(t *testing.T) {
 	}
 	if refused == 0 {
 		t.Error("no key was ambiguous")
+	}
+}
+
+// After a topic has grown, another hash can fit its few keys by chance.
+func TestFewKeysOfAGrownTopicNeverMisplace(t *testing.T) {
+	for _, h := range Hashes() {
+		for first := range 300 {
+			s, key := newSample(6, first, hashed(1+first%3, h, 3)), user(1000+first)
+			if got, err := s.locate(key, 6); err == nil && got != h.Partition(key, 6) {
+				t.Fatalf("%s goes to %d, as by %v and not by %s", key, got, s.hashes, h)
+			}
+		}
 	}
 }
 

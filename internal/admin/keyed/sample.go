@@ -23,8 +23,10 @@ const (
 
 // sample is what the newest records of a topic's partitions show.
 type sample struct {
-	hashes  []Hash // those that put every key where it was seen
+	hashes  []Hash // those that put every key where it was seen, or did so with fewer partitions
 	hasKeys bool
+	// settled has the partitions of the keys that were seen, if some hash still puts them all there.
+	settled map[string][]int32
 	isWhole bool  // every record of the topic was seen
 	forms   forms // of the keys that have a value
 	failure error // why a partition is missing
@@ -32,19 +34,39 @@ type sample struct {
 
 // conclude takes the partitions in which each key was seen, of a topic that has count partitions.
 func (s *sample) conclude(holders map[string][]int32, count int) {
-	s.hashes, s.hasKeys = Hashes(), len(holders) > 0
-	for key, partitions := range holders {
-		s.hashes = slices.DeleteFunc(s.hashes, func(h Hash) bool {
-			return len(partitions) > 1 || h.Partition([]byte(key), count) != partitions[0]
-		})
-	}
+	s.hashes, s.hasKeys = nil, len(holders) > 0
 	if !s.hasKeys && s.isWhole {
 		s.hashes = []Hash{Murmur2}
+		return
 	}
+	for _, h := range Hashes() {
+		fitting := count
+		for fitting > 0 && !fits(h, holders, fitting) {
+			fitting--
+		}
+		if fitting > 0 {
+			s.hashes = append(s.hashes, h)
+		}
+		if fitting == count {
+			s.settled = holders
+		}
+	}
+}
+
+func fits(h Hash, holders map[string][]int32, count int) bool {
+	for key, partitions := range holders {
+		if len(partitions) > 1 || h.Partition([]byte(key), count) != partitions[0] {
+			return false
+		}
+	}
+	return true
 }
 
 // locate returns the partition on which all hashes that fit the topic agree.
 func (s *sample) locate(key []byte, count int) (int32, error) {
+	if held := s.settled[string(key)]; held != nil {
+		return held[0], nil
+	}
 	places := make([]int32, 0, 4)
 	for _, h := range s.hashes {
 		places = addPartition(places, h.Partition(key, count))
@@ -63,7 +85,7 @@ func (s *sample) explain() error {
 	switch {
 	case len(names) == 0:
 		return &UnknownError{"the topic's newest keys follow none of the common hashes, " +
-			"as when its producers differ or it has gained partitions"}
+			"as when its producers differ or it has just gained partitions"}
 	case s.failure != nil:
 		return &UnknownError{s.failure.Error()}
 	case !s.hasKeys:

@@ -128,7 +128,7 @@ func TestEncodedKeyChoosesThePartition(t *testing.T) {
 	for _, key := range []string{"a", "b", "c"} {
 		want := &kgo.Record{Key: []byte(id + "\x02" + key)}
 		partition := kgo.StickyKeyPartitioner(nil).ForTopic("t").Partition(want, partitions)
-		preview := r.Submit(form, producePath, "key", `"`+key+`"`, "value-format", "null")
+		preview := r.Submit(form, producePath, "key", `"`+key+`"`, "value-format", "null", "partitioner", "murmur2")
 		r.Expect(preview, fmt.Sprint("--partition ", partition, " --key-subject t-key"), "--tombstone")
 		r.expectWritten(preview, keyPart, string(want.Key))
 	}

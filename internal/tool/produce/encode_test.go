@@ -15,7 +15,6 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/decode"
 	"weir/internal/admin/reader"
-	"weir/internal/admin/keyed"
 	"weir/internal/admin/schemas"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short/shorttest"
@@ -102,6 +101,7 @@ func (f *fixture) register(subject, text string) {
 
 func TestTombstoneInAnotherEncodingIsRefused(t *testing.T) {
 	f := start(t, weirtest.Registry(), weirtest.Topic("one", 1), weirtest.Topic("three", 3))
+	f.properties = []string{"partitioner=murmur2"} // unlike the flag, this skips no check
 	const key = `{"type":"record","name":"K","doc":"%s","fields":[{"name":"id","type":"int"}]}`
 	for _, topic := range []string{"one", "three"} {
 		latest, first := schemas.Choice{Subject: topic}, schemas.Choice{Subject: topic, Version: 1}
@@ -120,7 +120,7 @@ func TestTombstoneInAnotherEncodingIsRefused(t *testing.T) {
 		write(latest, `{"id":2}|v`, 0, "Wrote 1")
 		write(latest, `{"id":1}|`, 1, "several schemas")
 		write(first, `{"id":1}|`, 0, "Wrote 1")
-		f.expect(Options{Topic: topic, KeySeparator: "|", Partitioner: keyed.Murmur2}, "text|v", 0, "Wrote 1")
+		write(schemas.Choice{}, "text|v", 0, "Wrote 1")
 		write(schemas.Choice{}, "text|", 0, "Wrote 1")
 	}
 }
