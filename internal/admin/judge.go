@@ -157,7 +157,7 @@ func (j Judge) JudgePasswords(user string, mechanisms ...string) []Risk {
 	if len(mechanisms) == 0 {
 		return nil
 	}
-	risks := []Risk{{RiskEndsLogin, "Clients that log in with the old password will fail when they next connect."}}
+	risks := []Risk{{RiskEndsLogin, "Clients with the old password will fail within an hour, or when they connect."}}
 	if !slices.ContainsFunc(mechanisms, j.settings().mayUse) {
 		return risks
 	}
@@ -165,13 +165,13 @@ func (j Judge) JudgePasswords(user string, mechanisms ...string) []Risk {
 	for _, login := range logins.Known {
 		if login.Principal == "User:"+user && slices.Contains(mechanisms, login.Mechanism) {
 			const format = "The nodes log in to each other as %q. Unless their files have the stored password, " +
-				"the cluster stops when they next connect."
+				"the cluster stops within an hour."
 			return append(risks, logins.gradeLockout(fmt.Sprintf(format, user)))
 		}
 	}
 	if !logins.IsComplete {
 		risks = append(risks, Risk{RiskAffectsNodes, "It is unknown as whom the nodes log in to each other. " +
-			"If it is this user, the cluster stops when they next connect."})
+			"If it is this user, the cluster stops within an hour."})
 	}
 	return risks
 }

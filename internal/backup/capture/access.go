@@ -28,6 +28,10 @@ func (r *run) readACLs(ctx context.Context) {
 	if !ok || res.ErrorCode == kerr.SecurityDisabled.Code {
 		return
 	}
+	if err := kerr.ErrorForCode(res.ErrorCode); err != nil && !isDenied(err) {
+		r.abort(fmt.Errorf("reading the ACLs: %w", err))
+		return
+	}
 	// The right to read ACLs is also the right to list all groups.
 	if !r.checkCode("ACLs, and any topics and groups that they hide,", res.ErrorCode) {
 		r.mayHideTopics, r.denied.ACLs = true, true
