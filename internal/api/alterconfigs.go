@@ -189,7 +189,7 @@ func replaced(current map[string]string, q kmsg.AlterConfigsRequestResource) map
 		values[kv.Name] = *kv.Value
 	}
 	for key, value := range current {
-		if _, isNamed := values[key]; !isNamed && policy.OutlastsReplacement(int8(q.ResourceType), key) {
+		if _, isNamed := values[key]; !isNamed && policy.OutlastsReplacement(int8(q.ResourceType), key, value) {
 			values[key] = value
 		}
 	}

@@ -161,7 +161,7 @@ func (c *Core) replaceAll(s Step, res image.Resource, configs []kmsg.AlterConfig
 	slices.SortFunc(ops, func(a, b configOp) int { return strings.Compare(a.key, b.key) })
 	var dropped []string
 	for key, value := range s.Image.Configs(res.Type, res.Name) {
-		if policy.OutlastsReplacement(res.Type, key) {
+		if policy.OutlastsReplacement(res.Type, key, value) {
 			continue
 		}
 		// Clients cannot read this value to send it back, and without it the rehearsal of a restore would change the store.

@@ -64,10 +64,10 @@ func CheckRequirement(img *image.Image, topic, key, value string) error {
 }
 
 // OutlastsReplacement reports whether a key stays if an AlterConfigs does not name it. Tools for Apache Kafka do not
-// know these keys, and would end a requirement of schemas or of fsync with any other change.
-func OutlastsReplacement(resourceType int8, key string) bool {
-	isAdded := key == config.KeySync || slices.Contains(config.RequirementKeys(), key)
-	return resourceType == image.ResourceTopic && isAdded
+// know these keys, and would end a requirement of schemas or of fsync with any other change. A waiver of fsync goes.
+func OutlastsReplacement(resourceType int8, key, value string) bool {
+	isRequirement := key == config.KeySync && config.IsTrue(value) || slices.Contains(config.RequirementKeys(), key)
+	return resourceType == image.ResourceTopic && isRequirement
 }
 
 // HasSchemas reports whether the cluster has the registry's topic, whoever writes it, or a broker that would create it.

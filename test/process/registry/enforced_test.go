@@ -93,6 +93,21 @@ func TestEnforcedSchemasAreEnforced(t *testing.T) {
 		})
 	})
 
+	t.Run("replaced settings keep only a sync that is on", func(t *testing.T) {
+		for _, value := range []string{"true", "false"} {
+			name, admin := "sync-"+value, n.Admin(t)
+			must(t, createRequiring(t, n, name, replicas, config.KeySync+"="+value))
+			settings := []kadm.AlterConfig{{Name: "retention.ms", Value: new("1209600000")}}
+			res, err := admin.AlterTopicConfigsState(t.Context(), settings, name)
+			must(t, err)
+			must(t, res[0].Err)
+			shown := weir(t, "", "topic describe "+name)
+			if strings.Contains(shown, config.KeySync) != (value == "true") {
+				t.Error(shown)
+			}
+		}
+	})
+
 	t.Run("a request's body", func(t *testing.T) {
 		body := save(t, "body.json", `{"schemaType":"JSON","schema":"{\"required\":[\"id\"]}"}`)
 		wantText(t, weir(t, "", "schema register wrapped-value "+body), "")
