@@ -54,7 +54,7 @@ func (c *candidate) compare(versions []*Version) ([]string, error) {
 			break
 		}
 	}
-	if c.state.StoresLevel(c.request.Subject) {
+	if !c.refusesMisreads() {
 		return nil, nil
 	}
 	return c.findMisreads(versions), nil

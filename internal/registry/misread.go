@@ -7,8 +7,14 @@ import (
 	"weir/internal/registry/schema"
 )
 
+// refusesMisreads reports whether the level is the default, or a stricter one, which must not accept more.
+func (c *candidate) refusesMisreads() bool {
+	isStricter := slices.Contains([]Level{BackwardTransitive, Full, FullTransitive}, c.config.Level)
+	return isStricter || !c.state.StoresLevel(c.request.Subject)
+}
+
 // findMisreads returns the reasons against the newest version whose data the candidate would read as other values
-// without an error. A topic keeps the records of all versions, so the default level looks beyond the latest for this.
+// without an error. A topic keeps the records of all versions, so this looks beyond the latest at any level.
 // A fault that the latest version has already does no new harm, and must not stop an application's next release.
 func (c *candidate) findMisreads(versions []*Version) []string {
 	reader, canMisread := c.parsed.(schema.Misreader)
@@ -34,7 +40,7 @@ func (c *candidate) findMisreads(versions []*Version) []string {
 			reasons = append(reasons, fmt.Sprintf(format, v.Number, reason))
 		}
 		if reasons != nil {
-			return append(reasons, "to allow that, set a compatibility level for the subject")
+			return append(reasons, "to allow that, set the subject's compatibility level to BACKWARD")
 		}
 		successor = old
 	}

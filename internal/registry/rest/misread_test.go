@@ -23,6 +23,28 @@ func avroOrder(kind string) sr.Schema {
 	return sr.Schema{Schema: `{"type":"record","name":"Order","fields":[` + field + `]}`}
 }
 
+func TestStricterLevelsRefuseSilentMisreads(t *testing.T) {
+	client := must(sr.NewClient(sr.URLs(registrytest.Start(t))))
+	for level, isRefused := range map[sr.CompatibilityLevel]bool{
+		sr.CompatBackwardTransitive: true, sr.CompatFull: true, sr.CompatFullTransitive: true,
+		sr.CompatBackward: false, sr.CompatForward: false, sr.CompatForwardTransitive: false, sr.CompatNone: false,
+	} {
+		subject := level.String()
+		register := func(unit string) error {
+			order := avroOrder(`{"type":"long","logicalType":"timestamp-` + unit + `"}`)
+			_, err := client.RegisterSchema(t.Context(), subject, order, -1, -1)
+			return err
+		}
+		set := client.SetCompatibility(t.Context(), sr.SetCompatibility{Level: level}, subject)
+		if err := errors.Join(set[0].Err, register("millis")); err != nil {
+			t.Fatal(err)
+		}
+		if err := register("micros"); (err != nil) != isRefused {
+			t.Errorf("%s: got %v", level, err)
+		}
+	}
+}
+
 func TestDefaultLevelRefusesSilentMisreads(t *testing.T) {
 	const (
 		millis  = `{"type":"long","logicalType":"timestamp-millis"}`
