@@ -22,7 +22,7 @@
 //	read.go       the groups' offsets and the log ends at the source
 //	agree.go      whether the source's brokers agree on the coordinators
 //	hidden.go     whether the source's ACLs hide groups
-//	schemas.go    whether they hide the registry's topic
+//	schemas.go    whether they deny the registry's topic
 //	acls.go       ACLs
 //	inventory.go  this cluster's groups and transactional ids, which copied ACLs must not open
 //	local.go      requests to this cluster

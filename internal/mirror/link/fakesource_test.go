@@ -24,6 +24,7 @@ type sourceTopic struct {
 	minISR     string
 	denied     bool
 	isHidden   bool // from the metadata
+	deniesRead bool
 }
 
 type sourceGroup struct {
@@ -88,6 +89,13 @@ func (s *fakeSource) respond(req kmsg.Request) (kmsg.Response, error) {
 		return s.metadata(req), nil
 	case *kmsg.DescribeConfigsRequest:
 		return s.configs(req), nil
+	case *kmsg.FetchRequest:
+		p := kmsg.FetchResponseTopicPartition{ErrorCode: kerr.UnknownTopicOrPartition.Code}
+		if s.topics[req.Topics[0].Topic].deniesRead {
+			p.ErrorCode = kerr.TopicAuthorizationFailed.Code
+		}
+		row := kmsg.FetchResponseTopic{Topic: req.Topics[0].Topic, Partitions: []kmsg.FetchResponseTopicPartition{p}}
+		return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{row}}, nil
 	case *kmsg.ListGroupsRequest:
 		res := &kmsg.ListGroupsResponse{ErrorCode: s.listErr}
 		for name, g := range s.groups {

@@ -22,6 +22,10 @@ func TestLinkTakesTheSchemasOrDoesNotStart(t *testing.T) {
 		{orders, &sourceTopic{denied: true, isHidden: true}, true, "[] [_schemas] false false"},
 		{orders, &sourceTopic{denied: true, isHidden: true}, false, "[] [] false true"}, // no registry misreads them
 		{orders, &sourceTopic{isHidden: true}, true, "[] [] false true"},                // the source has none
+		{orders, &sourceTopic{denied: true}, false, "[] [_schemas] false false"},
+		{orders, &sourceTopic{deniesRead: true}, false, "[] [_schemas] false false"},
+		{orders, &sourceTopic{deniesRead: true, isHidden: true}, true, "[] [_schemas] false false"},
+		{without, &sourceTopic{denied: true}, false, "[] [] false true"},
 		{without, &sourceTopic{}, true, "[] [] false true"},
 		{without, &sourceTopic{}, false, "[] [] false true"},
 		{mirror.Link{Topics: "misspelt"}, &sourceTopic{}, false, "[] [] false false"},

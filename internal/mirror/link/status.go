@@ -21,7 +21,7 @@ type report struct {
 	skippedGroups, skippedConfigs, skippedACLs []string
 	heldGroups, skippedShares                  []string
 	deniedNew, deniedMirrors                   []string
-	hidesSchemas                               bool
+	deniesSchemas                              bool
 }
 
 func (r *runner) publish() {
@@ -46,7 +46,7 @@ func (r *runner) status() mirror.LinkStatus {
 	s.Groups.AgeMs, s.ACLs.AgeMs = age(p.groups), age(p.acls)
 	s.Skipped = slices.Concat(p.heldGroups, p.skippedGroups, p.skippedShares, p.skippedConfigs, p.skippedACLs)
 	s.Denied = slices.Concat(p.deniedNew, p.deniedMirrors)
-	if p.hidesSchemas {
+	if p.deniesSchemas {
 		s.Denied = slices.Insert(s.Denied, 0, config.RegistryTopic)
 	}
 	s.Skipped, s.Denied = s.Skipped[:min(len(s.Skipped), maxNames)], s.Denied[:min(len(s.Denied), maxNames)]

@@ -52,7 +52,7 @@ func (r *runner) readTopics(ctx context.Context, x *round) error {
 	r.next.contact, r.next.SourceClusterID = r.o.Clock.Now(), r.client.ClusterID()
 	x.topics = plan.CompareTopics(x.img, x.link, meta.Topics)
 	r.groups.offsetsOffline = hasOfflineOffsets(meta)
-	return r.checkSchemasHidden(ctx, x, meta.Topics)
+	return r.checkSchemasDenied(ctx, x, meta.Topics)
 }
 
 func (r *runner) copyTopics(ctx context.Context, x *round) error {

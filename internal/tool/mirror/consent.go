@@ -137,6 +137,9 @@ func (s *session) listSurprises(link *mirror.Link, topics []survey.Topic) []stri
 			lines = append(lines, survey.Explain(problem))
 		}
 	}
+	if t := s.findSchemasLeft(link, topics); t != nil {
+		topics = append(topics, *t)
+	}
 	for _, t := range topics {
 		if link.Paused || t.Mirror.State == mirror.Paused {
 			lines = append(lines, fmt.Sprintf("%s: it is paused", t))

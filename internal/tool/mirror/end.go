@@ -35,9 +35,12 @@ func (s *session) end(ctx context.Context) error {
 			"--describe shows the link, and --delete removes it")
 	case !s.o.Execute:
 		s.noteUnprotected(ctx, topics)
-		return short.Failures(s.previewEnd(link, topics), s.checkPromotion(link))
+		return short.Failures(s.previewEnd(link, topics), s.checkPromotion(link), s.checkSchemasCopied(link, topics))
 	}
 	if err := s.checkPromotion(link); err != nil {
+		return err
+	}
+	if err := s.checkSchemasCopied(link, topics); err != nil {
 		return err
 	}
 	s.printNotes(s.missingNotes(link))

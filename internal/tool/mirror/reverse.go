@@ -34,7 +34,10 @@ func (s *session) reverse(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan := cutover.PlanReverse(s.view, remote, link.Name, link.SelectsTopic)
+	plan, err := s.planReverse(&link, remote)
+	if err != nil {
+		return err
+	}
 	if err := s.checkPlan(plan, remote); err != nil {
 		return err
 	}
