@@ -66,6 +66,10 @@ func (o *OffsetForLeaderEpoch) one(
 	}
 	if req.ReplicaID >= 0 {
 		end, err := replica.EndOffsetForEpoch(current, q.LeaderEpoch)
+		// A group coordinator asks for the log start in this way. Records of formats v0 and v1 precede all epochs.
+		if err == nil && q.LeaderEpoch < partition.None {
+			end.EndOffset = min(end.EndOffset, replica.Log().LogStart())
+		}
 		return end.Epoch, end.EndOffset, err
 	}
 	// A broker whose disk hangs names its successor with the old epoch, and a refusal would stall franz-go.

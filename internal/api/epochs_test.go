@@ -84,3 +84,22 @@ func TestReplicaWithoutALeaderTellsTheControllerWhereAnEpochEnds(t *testing.T) {
 		}
 	}
 }
+
+// An adopted log can have records from before leader epochs, and must not seem empty to a group coordinator.
+func TestEpochBeforeAllOthersEndsAtTheLogStart(t *testing.T) {
+	r := newRig(t, 1, 1)
+	r.append(0)
+	log := r.replica(0).Log()
+	log.AssignEpoch(3, log.LogEnd()) // it replaces the rig's epoch 4
+	for epoch, want := range map[int32]int64{-2: 0, 2: log.LogEnd()} {
+		rows := []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: -1, LeaderEpoch: epoch}}
+		topics := []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: "t", Partitions: rows}}
+		request := &kmsg.OffsetForLeaderEpochRequest{Version: 4, ReplicaID: 2, Topics: topics}
+		h := &OffsetForLeaderEpoch{Images: r.images, Replicas: r.replicas}
+		message := h.Handle(t.Context(), r.call(), request).(wire.Message)
+		got := message.Response.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]
+		if got.EndOffset != want {
+			t.Errorf("epoch %d ends at %d (error %d), want %d", epoch, got.EndOffset, got.ErrorCode, want)
+		}
+	}
+}

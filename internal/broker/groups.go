@@ -15,7 +15,8 @@ import (
 func (b *Broker) openGroups() error {
 	clientID := fmt.Sprintf("broker-%d-offsets", b.o.Node.NodeID)
 	o, err := groups.Options{
-		Image: b.image, CatchUp: b.quorum.CatchUp, Txns: b.txns, ShareState: b.shareState.Client,
+		NodeID: b.o.Node.NodeID,
+		Image:  b.image, CatchUp: b.quorum.CatchUp, Txns: b.txns, ShareState: b.shareState.Client,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: b.o.Rand(), Logger: b.log(loggers.Coordinator),
 		Pool: b.state.groups, Limits: b.limits, FencedItself: b.hasFencedItself,
 		Connect: func(node int32) coordinator.Node { return b.connectCoordinator(node, clientID) },

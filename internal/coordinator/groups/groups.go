@@ -31,6 +31,7 @@ const OffsetsTopic = group.OffsetsTopic
 
 // Options is what Groups is made of.
 type Options struct {
+	NodeID     int32
 	Config     *group.Config
 	Partitions int32 // offsets.topic.num.partitions: until the topic exists
 	// Timeout is offsets.commit.timeout.ms: how long a write may wait for its commit.

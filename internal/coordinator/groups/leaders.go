@@ -44,8 +44,13 @@ func (o *Options) askLeaders(
 		})
 	}
 	offsets := map[image.PartitionID]int64{}
-	for _, leader := range slices.Sorted(maps.Keys(requests)) {
-		for _, row := range o.askLeader(ctx, leader, requests[leader].Topics) {
+	leaders := slices.Sorted(maps.Keys(requests))
+	responses := make([][]kmsg.OffsetForLeaderEpochResponseTopic, len(leaders))
+	clock.All(o.Clock, len(leaders), len(leaders), func(i int) {
+		responses[i] = o.askLeader(ctx, leaders[i], requests[leaders[i]].Topics)
+	})
+	for _, rows := range responses {
+		for _, row := range rows {
 			t, exists := img.Topic(row.Topic)
 			for _, p := range row.Partitions {
 				if exists && p.ErrorCode == 0 && p.EndOffset >= 0 {
@@ -64,7 +69,8 @@ func (o *Options) askLeader(
 	defer node.Close()
 	ctx, cancel := clock.WithTimeout(ctx, o.Clock, o.Timeout)
 	defer cancel()
-	req := &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: topics}
+	// A consumer would be told that the epochs of a restored or promoted partition end where its copying did.
+	req := &kmsg.OffsetForLeaderEpochRequest{ReplicaID: o.NodeID, Topics: topics}
 	res, err := coordinator.Call[*kmsg.OffsetForLeaderEpochResponse](ctx, node, req)
 	if err != nil {
 		o.Logger.Debug("group coordinator: a leader did not report its offsets", "leader", leader, "err", err)

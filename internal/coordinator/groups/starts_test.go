@@ -66,7 +66,8 @@ func (l *fakeLogs) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error
 				offsets = [2]int64{0, 100}
 			}
 			end := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, EndOffset: offsets[1]}
-			if p.LeaderEpoch < 0 {
+			// Each log is like a restored one, whose earlier epochs end at its end for a consumer.
+			if p.LeaderEpoch < 0 && req.(*kmsg.OffsetForLeaderEpochRequest).ReplicaID >= 0 {
 				end.EndOffset = offsets[0]
 			}
 			row.Partitions = append(row.Partitions, end)
