@@ -44,8 +44,8 @@ func heldDefaults(c *Cluster) (out []Finding) {
 			Severity: Advice,
 			Title:    escape.Text(fmt.Sprintf("the brokers follow %s=%s, which none of them shows", name, held)),
 			Why: escape.Text(described.Setting.String()) + " would delete records sooner. That takes a value for the " +
-				"cluster, or a line in the file of every broker, also of those that are down, while no protected " +
-				"topic inherits it",
+				"cluster. A line in the file of every broker does too, unless the longer value was once stored, or a " +
+				"protected topic inherits it",
 			Cures: []Cure{
 				{What: "store the value that is in force", Command: store(held, "")},
 				{

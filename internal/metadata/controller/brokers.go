@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/topicset"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 )
 
@@ -117,6 +118,9 @@ func (c *Core) UnregisterBroker(s Step, req *kmsg.UnregisterBrokerRequest) Resul
 	recs = append(recs, c.revokeEligibility(s.Image, id, topicset.Set{})...)
 	if registered {
 		recs = append(recs, c.keepDefaults(s.Image, id, nil)...)
+		for _, f := range policy.PlanDeparture(s.Image, id) {
+			recs = append(recs, protectionRecord(f.Key(), &f.Value))
+		}
 		recs = append(recs, records.Versioned{Record: &records.UnregisterBrokerRecord{BrokerID: id, BrokerEpoch: b.Epoch}})
 	}
 	recs = append(recs, forgetDrain(s.Image, id)...)

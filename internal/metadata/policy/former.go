@@ -130,6 +130,17 @@ func listRemoved(img *image.Image, res image.Resource, owner string, changes map
 	return slices.DeleteFunc(removed, func(f Former) bool { return isKnown && !f.addsTo(replacements) })
 }
 
+// PlanDeparture returns the former settings that a broker leaves when it is unregistered, because the values that are
+// stored for it then stop counting.
+func PlanDeparture(img *image.Image, broker int32) []Former {
+	res := image.Resource{Type: image.ResourceBroker, Name: strconv.Itoa(int(broker))}
+	removals := map[string]*string{}
+	for _, key := range brokerCleanupKeys() {
+		removals[key] = nil
+	}
+	return listRemoved(img, res, brokerOwner+res.Name, removals)
+}
+
 // findOwner is false for a mirror, which follows its source, and for the topics whose cleanup brokers decide.
 func findOwner(img *image.Image, res image.Resource) (string, bool) {
 	switch {
