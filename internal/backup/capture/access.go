@@ -33,8 +33,9 @@ func (r *run) readACLs(ctx context.Context) {
 		return
 	}
 	// The right to read ACLs is also the right to list all groups.
-	if !r.checkCode("ACLs, and any topics and groups that they hide,", res.ErrorCode) {
-		r.mayHideTopics, r.denied.ACLs = true, true
+	if res.ErrorCode != 0 {
+		r.mayHideTopics = true
+		r.deny("the ACLs", "allow it DESCRIBE on the cluster, which also shows whether topics or groups are hidden")
 		return
 	}
 	for _, resource := range res.Resources {
@@ -79,7 +80,9 @@ func (r *run) checkHiddenTopics(ctx context.Context, resources []kmsg.DescribeAC
 		name := textOf(row.Topic)
 		r.mayHideTopics = true
 		hidden[patterns[name]] = true
-		r.denied.Topics = r.denied.Topics || r.selects(name)
+		if r.selects(name) {
+			r.deny("some topics", "allow it DESCRIBE on them, or leave them out with --topics or --exclude-topics")
+		}
 	}
 	for _, pattern := range slices.Sorted(maps.Keys(hidden)) {
 		r.omissions.add("Any topics that this client may not describe are left out", pattern)

@@ -53,13 +53,17 @@ func (r *run) readGroups(ctx context.Context, into map[string]backup.Group) erro
 			into[g.ID] = g.Group
 		case isDenied(g.err) || errors.Is(g.err, kerr.UnsupportedVersion):
 			r.omit("The offsets of some groups", g.err, g.ID)
-			r.denied.Groups = r.denied.Groups || isDenied(g.err)
+			if isDenied(g.err) {
+				r.denyGroups()
+			}
 		default:
 			err = cmp.Or(err, g.err)
 		}
 	}
 	return err
 }
+
+func (r *run) denyGroups() { r.deny("the offsets of groups", "allow it DESCRIBE on all groups") }
 
 // listGroups includes the groups of the previous point, which only their coordinator can declare deleted.
 func (r *run) listGroups(ctx context.Context) ([]*groupRead, error) {
@@ -72,8 +76,7 @@ func (r *run) listGroups(ctx context.Context) ([]*groupRead, error) {
 		}
 		errs[i] = kerr.ErrorForCode(res.ErrorCode)
 		if isDenied(errs[i]) {
-			r.omit("Groups", errs[i], "")
-			r.denied.Groups = true
+			r.denyGroups()
 			errs[i] = nil
 		}
 		for _, row := range res.Groups {

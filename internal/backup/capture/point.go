@@ -58,6 +58,11 @@ func (r *run) omit(what string, err error, name string) {
 	r.omissions.add(fmt.Sprintf("%s are left out (%s)", what, explain(err)), name)
 }
 
+// deny records a fault for something that the client may not describe.
+func (r *run) deny(what, advice string) {
+	r.denied.add(fmt.Sprintf("The point lacks %s, which this client may not describe; %s", what, advice), "")
+}
+
 // checkCode reports whether a response has no error, and otherwise records the omission.
 func (r *run) checkCode(what string, code int16) bool {
 	if code != 0 {
@@ -72,7 +77,7 @@ func (r *run) assemble(c *cut) *Result {
 			r.previous.Number), "")
 	}
 	result := &Result{Point: &r.point, CopiedBytes: r.copiedBytes, Notes: r.notes.list()}
-	result.MayHideTopics, result.Denied = r.mayHideTopics, r.denied
+	result.MayHideTopics = r.mayHideTopics
 	var faults remarks
 	wasSelected := map[string]bool{}
 	for _, t := range r.previous.Topics {
@@ -108,7 +113,8 @@ func (r *run) assemble(c *cut) *Result {
 	r.point.Time = c.time.UTC()
 	r.point.Finished = r.Clock.Now().UTC()
 	r.point.Omissions = r.omissions.list()
-	r.point.Faults = faults.list()
+	r.point.Faults = append(faults.list(), r.denied.list()...)
+	r.point.SharedFaults = append(r.point.SharedFaults, r.denied.list()...)
 	return result
 }
 

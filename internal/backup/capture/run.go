@@ -71,14 +71,6 @@ type Result struct {
 	RecopyPending bool
 	// MayHideTopics is set if ACLs may keep the client from seeing all topics.
 	MayHideTopics bool
-	Denied        Denied
-}
-
-// Denied says what a point lacks because the client may not describe it.
-type Denied struct {
-	Topics bool // ACLs hide names that the options select
-	Groups bool
-	ACLs   bool // and so perhaps topics and groups, which only the ACLs would show
 }
 
 type run struct {
@@ -106,7 +98,7 @@ type run struct {
 
 	omissions, notes remarks
 	mayHideTopics    bool
-	denied           Denied
+	denied           remarks // what the point lacks because the client may not describe it
 
 	mu          sync.Mutex
 	copiedBytes int64

@@ -126,7 +126,6 @@ var (
 	errIncomplete = errors.New("the point is incomplete, so restoring the topics with faults needs --allow-gaps")
 	errExpiry     = errors.New("old points could not be deleted")
 	errNoTopics   = errors.New("no topic was backed up")
-	errHidden     = errors.New("the point lacks what this client may not describe")
 )
 
 // repeat ends only with ctx, or for another cluster or writer.
@@ -140,8 +139,7 @@ func repeat(ctx context.Context, e *cli.Env, every time.Duration, run func(conte
 		case errors.Is(err, backup.ErrLocked), errors.Is(err, backup.ErrOtherCluster),
 			errors.Is(err, source.ErrOtherCluster), errors.Is(err, errOtherMetadata):
 			return err
-		case errors.Is(err, errIncomplete), errors.Is(err, errNoTopics), errors.Is(err, errHidden),
-			errors.Is(err, errExpiry):
+		case errors.Is(err, errIncomplete), errors.Is(err, errNoTopics), errors.Is(err, errExpiry):
 			e.Errorf("%v", err)
 		default:
 			wait = min(every, retryDelay)
@@ -174,7 +172,7 @@ func (s *session) runOnce(ctx context.Context) (err error) {
 			return fmt.Errorf("%w: %w", errExpiry, err)
 		}
 	}
-	if result.Point.Incomplete {
+	if contentsErr == nil && result.Point.Incomplete {
 		return errIncomplete
 	}
 	return contentsErr
@@ -186,15 +184,6 @@ func (s *session) checkContents(result *capture.Result) error {
 	topics := result.Point.Topics
 	if len(topics) == 0 && result.MayHideTopics {
 		return fmt.Errorf("%w, and this client lacks rights; weir backup --help lists them", errNoTopics)
-	}
-	switch denied := result.Denied; {
-	case denied.ACLs:
-		return fmt.Errorf("%w: the ACLs, and whatever they hide; allow it DESCRIBE on the cluster", errHidden)
-	case denied.Topics:
-		const advice = "allow it DESCRIBE on them, or leave them out with --topics or --exclude-topics"
-		return fmt.Errorf("%w: some topics; %s", errHidden, advice)
-	case denied.Groups:
-		return fmt.Errorf("%w: the offsets of groups; allow it DESCRIBE on all groups", errHidden)
 	}
 	if s.o.Topics.union != nil && !matchesAny(s.o.Topics.union, topics) {
 		return fmt.Errorf("%w, because --topics selects none", errNoTopics)

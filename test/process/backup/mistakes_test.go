@@ -98,7 +98,10 @@ func hideTopics(o operator) {
 	const allowDescribe = "acls --add --allow-principal User:shop --operation Describe "
 	o.run(0, allow+"--topic ord --resource-pattern-type prefixed")
 	o.user = "shop"
-	o.backUp(1, "--topics orders", "may not describe: the ACLs")
+	o.backUp(1, "--topics orders", "lacks the ACLs")
+	if list := testnode.Weir(o.T, "", "backup", "list", "--from", o.dir); !strings.Contains(list.Stdout, "incomplete") {
+		o.Errorf("the point is listed as %s", list.Stdout)
+	}
 	asAdmin := func(command string) {
 		admin := o
 		admin.user = testnode.AdminUser
@@ -106,9 +109,9 @@ func hideTopics(o operator) {
 	}
 	asAdmin(allowDescribe + "--cluster")
 	asAdmin("consume orders -g billing")
-	o.backUp(1, "--topics orders", "may not describe: the offsets of groups")
+	o.backUp(1, "--topics orders", "lacks the offsets of groups")
 	asAdmin(allowDescribe + "--group *")
-	const lacks = "may not describe: some topics"
+	const lacks = "lacks some topics"
 	o.backUp(1, "", lacks, "1 topic")
 	o.backUp(1, "--topics orders,users", lacks)
 	o.backUp(1, "--topics orders,us.*", lacks)
