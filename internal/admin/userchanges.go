@@ -153,6 +153,11 @@ func (p *PasswordPlan) AddRevocation(j Judge) error {
 		return cli.Misusef("you cannot revoke your own login, because the command needs it to store the new password")
 	}
 	p.revokes, p.Risks = true, j.JudgePasswords(p.User, p.Old.Mechanisms()...)
+	for _, mechanism := range p.Old.Mechanisms() {
+		if _, isReplaced := p.New[mechanism]; !isReplaced {
+			p.Risks = append(p.Risks, Risk{RiskEndsLogin, "The user will have no password for " + mechanism + "."})
+		}
+	}
 	return nil
 }
 

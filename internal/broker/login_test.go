@@ -191,7 +191,7 @@ listener.name.users.gssapi.sasl.jaas.config=Krb5LoginModule required useKeyTab=t
 		seen += config.MaybeValue()
 	}
 	failing := []sasl.Mechanism{
-		plainLogin(marker),
+		plainLogin(marker + "-wrong"),
 		kgoplain.Auth{User: marker, Pass: marker}.AsMechanism(),
 		rawLogin{"PLAIN", marker},
 		scram.Auth{User: "jo", Pass: marker}.AsSha256Mechanism(),
@@ -327,6 +327,15 @@ func TestRemovedMechanismStopsWorking(t *testing.T) {
 	defer c.Close()
 	if _, err := logIn(t, b, plainLogin(marker+"-old")); err != nil {
 		t.Fatal(err)
+	}
+	for _, key := range []string{
+		"listener.name.USERS.plain.sasl.jaas.config", "listener.name.users.PLAIN.sasl.jaas.config",
+		"listener.name.users.sasl.jaas.config", "sasl.jaas.config",
+	} {
+		err := alterTLSNode(t.Context(), c, "", map[string]string{key: "PlainLoginModule required user_kim=x;"})
+		if err == nil || !strings.Contains(err.Error(), "would have no effect") {
+			t.Errorf("%s: %v", key, err)
+		}
 	}
 	if err := alterTLSNode(t.Context(), c, "", map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER"}); err != nil {
 		t.Fatal(err)

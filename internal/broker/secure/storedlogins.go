@@ -147,6 +147,33 @@ func (sec *Security) updateLogins(c *config.Effective, clients network.Service, 
 	}
 }
 
+// explainMisnamed returns why no listener reads a key that looks like a login setting of l, or "" if that is not so.
+func explainMisnamed(key string, l config.Listener) string {
+	rest, isOwn := strings.CutPrefix(strings.ToLower(key), "listener.name."+strings.ToLower(l.Name)+".")
+	switch {
+	case !l.SASL():
+		return ""
+	case rest == "sasl.jaas.config":
+		return "write listener.name.NAME.MECHANISM.sasl.jaas.config, in lower case"
+	case isOwn && strings.Contains(rest, "sasl.") && key != strings.ToLower(key):
+		return "write it in lower case"
+	}
+	return ""
+}
+
+// refuseMisnamedLogins refuses new values of such keys. The operator would believe that a login is gone.
+func (sec *Security) refuseMisnamedLogins(stored, values map[string]string) error {
+	for _, key := range changedKeys(stored, values) {
+		_, isSet := values[key]
+		for _, open := range sec.open.all() {
+			if advice := explainMisnamed(key, open.Listener); advice != "" && isSet {
+				return refuseReconfiguration(key + " would have no effect; " + advice)
+			}
+		}
+	}
+	return nil
+}
+
 // refuseIgnoredLogins refuses a change to the login settings of a listener between nodes. The operator would believe
 // that a login is gone. A stored value that is ignored already can still be removed.
 func (sec *Security) refuseIgnoredLogins(next *config.Effective) error {
@@ -168,9 +195,13 @@ func (sec *Security) refuseIgnoredLogins(next *config.Effective) error {
 // Validate refuses dynamic values with which a secured listener of this broker would not work, now or after a restart.
 func (sec *Security) Validate(values map[string]string, perBroker bool) error {
 	img := sec.logins.credentials.images.Image()
-	defaults, own := img.Configs(image.ResourceBroker, ""), values
-	if !perBroker {
-		defaults, own = values, img.Configs(image.ResourceBroker, strconv.Itoa(int(sec.o.Node.NodeID)))
+	defaults := img.Configs(image.ResourceBroker, "")
+	own := img.Configs(image.ResourceBroker, strconv.Itoa(int(sec.o.Node.NodeID)))
+	stored := own
+	if perBroker {
+		own = values
+	} else {
+		stored, defaults = defaults, values
 	}
 	next := config.NewEffective(sec.o.Static, defaults, own)
 	if err := sec.validateProtocols(next); err != nil {
@@ -182,7 +213,7 @@ func (sec *Security) Validate(values map[string]string, perBroker bool) error {
 	if err := next.CheckSecurityPlugins(); err != nil {
 		return refuseReconfiguration(err.Error())
 	}
-	if err := sec.refuseIgnoredLogins(next); err != nil {
+	if err := cmp.Or(sec.refuseMisnamedLogins(stored, values), sec.refuseIgnoredLogins(next)); err != nil {
 		return err
 	}
 	listening, err := sec.clientListeners(next)
