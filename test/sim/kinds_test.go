@@ -71,12 +71,14 @@ const sharePercent = 3
 func chooseByKind(first uint64, n int) []uint64 {
 	candidates := listSeeds(first, 5000+20*n) // enough for a kind that one seed in 400 has
 	groups := groupByKind(candidates)
-	share := max(1, n*sharePercent/100)
-	share = min(share, n/len(groups))
-	chosen := map[uint64]bool{}
-	for _, seeds := range groups {
-		for _, seed := range seeds[:min(share, len(seeds))] {
-			chosen[seed] = true
+	// A seed belongs to several kinds, so the shares can fit although their sum exceeds n.
+	var chosen map[uint64]bool
+	for share := max(1, n*sharePercent/100); chosen == nil || len(chosen) > n; share-- {
+		chosen = map[uint64]bool{}
+		for _, seeds := range groups {
+			for _, seed := range seeds[:min(share, len(seeds))] {
+				chosen[seed] = true
+			}
 		}
 	}
 	for seed := first; len(chosen) < n; seed++ {
