@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"bytes"
 	"slices"
 	"strconv"
@@ -183,7 +184,8 @@ func (s *shipment) headersOf(l share.Letter) []batch.Header {
 		return batch.Header{Key: []byte("__dlq.errors." + name), Value: []byte(value)}
 	}
 	message := "Offset rejected by client."
-	if l.Cause == share.CauseExhausted || l.Cause == share.CauseUnknown && l.Count >= s.settings.DeliveryLimit {
+	limit := cmp.Or(s.settings.DeliveryLimit, share.UsualDeliveries)
+	if l.Cause == share.CauseExhausted || l.Cause == share.CauseUnknown && l.Count >= limit {
 		message = "Offset delivery count exceeded the threshold."
 	}
 	return []batch.Header{
