@@ -210,7 +210,7 @@ func (s *stage) run(t *testing.T, d *datadriven.TestData) string {
 		for _, a := range s.apps {
 			a.heartbeat(t)
 		}
-		return testnode.ShowKafkasDefaults(s.tool(t, d))
+		return s.tool(t, d)
 	case "file":
 		if err := os.WriteFile(filepath.Join(s.nodes[0].Dir, d.CmdArgs[0].Key), []byte(s.given(d.Input)), 0o644); err != nil {
 			t.Fatal(err)
@@ -295,7 +295,7 @@ func (s *stage) settled(t *testing.T, d *datadriven.TestData, once func() string
 	mayLag := s.cluster == testnode.Apache || len(s.nodes) > 1
 	repeatable := !recording() && (waits || mayLag && onlyReads.MatchString(d.Input))
 	testnode.Until(t, 2*testnode.Patience, d.Input, func() error {
-		out = once()
+		out = testnode.ShowKafkasDefaults(once())
 		if s.tools == testnode.Ours && (alike(out, d.Expected) || d.HasArg("unordered") && alike(sortRows(out), sortRows(d.Expected))) {
 			out = d.Expected
 		}

@@ -26,7 +26,7 @@ func TestNodesKeepTheirLoginAndRights(t *testing.T) {
 	const appUser = "users: {app: {password: {env: PASSWORD}}}"
 	c.apply(t, appUser, 0, "Made 1 change.")
 	t.Setenv("PASSWORD", secret+"new")
-	c.apply(t, appUser, 1, "! Clients that log in")
+	c.apply(t, appUser, 1, "! Clients with the old password")
 
 	// The nodes are super users, which the broker can tell only while the controller responds.
 	const firstACL = "acls: [{principal: User:dashboard, cluster: true, allow: describe}]"

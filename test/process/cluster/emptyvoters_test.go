@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"fmt"
-	"strings"
+	"regexp"
 	"testing"
 
 	"weir/test/harness/testnode"
@@ -24,7 +24,8 @@ func startWithTopic(t *testing.T, dynamic bool) *testnode.Cluster {
 func awaitWaiting(t *testing.T, c *testnode.Cluster, emptied, absent *testnode.Node) {
 	t.Helper()
 	testnode.Until(t, testnode.Patience, "the emptied voter says for whom it waits", func() error {
-		if !strings.Contains(emptied.LogText(t), fmt.Sprintf("voters=[%d]", absent.ID)) {
+		// Its first warning also names a voter that starts late. The repeated ones do not.
+		if !regexp.MustCompile(fmt.Sprintf(`voters[= ]\[%d\]`, absent.ID)).MatchString(emptied.LogText(t)) {
 			return fmt.Errorf("its log:\n%s", emptied.LogTail(5))
 		}
 		return nil

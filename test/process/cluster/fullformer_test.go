@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,7 +9,7 @@ import (
 	"weir/test/harness/testnode"
 )
 
-func TestRemovedRetentionGivesWayOnAFullDisk(t *testing.T) {
+func TestRemovedRetentionHoldsOnAFullDiskUntilItIsSet(t *testing.T) {
 	disk := smallDisk(t, 24<<20)
 	n := testnode.New(t, testnode.Options{Props: map[string]string{
 		"log.dirs": disk, "log.segment.bytes": "1048576", "log.retention.ms": "1",
@@ -34,6 +35,14 @@ func TestRemovedRetentionGivesWayOnAFullDisk(t *testing.T) {
 	old.check(t, 0)
 
 	defer fill(t, disk)()
+	testnode.Until(t, testnode.Patience, "a refused write", func() error {
+		if kept.produce(t, 100<<10) == nil {
+			return errors.New("the disk takes more")
+		}
+		return nil
+	})
+	old.check(t, 0)
+	run("topic set old retention.ms=1 --yes")
 	admin := n.Admin(t)
 	testnode.Until(t, testnode.Patience, "the deletion", func() error {
 		starts, err := admin.ListStartOffsets(t.Context(), "old")

@@ -87,7 +87,7 @@ func (r release) continueBackups(t *testing.T, binary string) facts {
 			t.Errorf("the %s backup copied a log afresh: it had the series %q, and now has %q", backup, before, after)
 		}
 		c.readBackup(t, backup, "backup verify")
-		s.runTool("restore --execute --topic transactions --as "+backup, c.backupFlags("--from", backup)...)
+		s.runTool("restore --execute --yes --topic transactions --as "+backup, c.backupFlags("--from", backup)...)
 		s.awaitKeys(backup, "committed", "open")
 	}
 	c.readBackup(t, plainBackup, "backup list --point 1")

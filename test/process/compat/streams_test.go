@@ -80,7 +80,7 @@ func (s *session) streamsState() (f facts) {
 	}
 	offsets, err := s.admin.FetchOffsets(s.t.Context(), streamsGroup)
 	check(s.t, err, offsets.Error())
-	for _, o := range offsets.Sorted() {
+	for _, o := range listCommitted(offsets) {
 		f.addf("offset %s %s-%d@%d", streamsGroup, o.Topic, o.Partition, o.At)
 	}
 	return f

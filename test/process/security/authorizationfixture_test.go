@@ -195,7 +195,8 @@ func (f *fixture) createShareAndStreamsGroups() {
 	f.prepare(kmsg.AlterShareGroupOffsets, 0, `{"GroupID":"foo-offsets","Topics":[<foo bar: {"Topic":"@","Partitions":[{}]}>]}`)
 	// This group starts at the latest offsets, so that ShareFetch returns no records.
 	f.prepare(kmsg.AlterShareGroupOffsets, 0,
-		`{"GroupID":"foo-share-foo","Topics":[<foo shared: {"Topic":"@","Partitions":[{"StartOffset":-1}]}>]}`)
+		`{"GroupID":"foo-share-foo","Topics":[{"Topic":"foo","Partitions":[{"StartOffset":2}]},
+		{"Topic":"shared","Partitions":[{"StartOffset":1}]}]}`)
 	testnode.Until(f.t, tableTimeout, "loaded share partitions", func() error { // Kafka omits those that are loading
 		res := f.prepare(kmsg.ShareFetch, 2, `{"GroupID":"foo-share-foo","MemberID":"member","MaxRecords":1,"BatchSize":1,"MaxBytes":100,
 			"MaxWaitMillis":100,"Topics":[<foo shared: {"TopicID":#@,"Partitions":[{}]}>]}`)
