@@ -32,7 +32,7 @@ func (t TopicACLs) listRules() (rules []acl.Entry) {
 }
 
 // JudgeCopy judges giving a topic's records another name. It compares the rules themselves and not their effects,
-// because no client knows who is in which group. Nobody gains access unless the copy has another ALLOW, or lacks a DENY.
+// because no client knows who is in which group. Nobody gains unless the copy has another ALLOW, or lacks a DENY.
 func (j Judge) JudgeCopy(original, copied TopicACLs) []Risk {
 	before, after := original.listRules(), copied.listRules()
 	if len(after) == 0 && len(before) > 0 && !j.settings().DeniesByDefault {

@@ -28,7 +28,8 @@ func TestEveryKeyIsJudgedByItsRisk(t *testing.T) {
 		if !k.Dynamic || k.Risk == config.RiskRule { // package setting judges the rules
 			continue
 		}
-		if isOfSchemas := k.Risk == config.RiskSchemas; isOfSchemas || slices.Contains(config.RequirementKeys(), k.Name) {
+		isOfSchemas := k.Risk == config.RiskSchemas
+		if isOfSchemas || slices.Contains(config.RequirementKeys(), k.Name) {
 			if !isOfSchemas || !slices.Contains(config.RequirementKeys(), k.Name) {
 				t.Errorf("%s: the table and JudgeRequirement disagree", k.Name)
 			}

@@ -337,7 +337,8 @@ func TestRemovedMechanismStopsWorking(t *testing.T) {
 			t.Errorf("%s: %v", key, err)
 		}
 	}
-	if err := alterTLSNode(t.Context(), c, "", map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER"}); err != nil {
+	err = alterTLSNode(t.Context(), c, "", map[string]string{"sasl.enabled.mechanisms": "OAUTHBEARER"})
+	if err != nil {
 		t.Fatal(err)
 	}
 	awaitRefusal(t, b, plainLogin(marker+"-old"))

@@ -58,7 +58,7 @@
 //	single.go      the hazards that one node survives alone
 //	protection.go  protected topics, on nodes that restart with a shorter default retention
 //	lostsettings.go  removed settings keep their records until a value is set, which then takes them all
-//	files.go       differing files, and brokers that are added and replaced, delete nothing until somebody chooses that
+//	files.go       differing files, and added or replaced brokers, delete nothing until somebody chooses that
 //	arrivals.go    old timestamps: retention counts from the arrival, and takes every record in the end
 //	forced.go      the elections that may need an operator
 //	remedies.go    what the operator does; allowances.go limits that, and the runs that end early

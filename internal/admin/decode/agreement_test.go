@@ -156,7 +156,8 @@ func makeAvro(t *testing.T, r *rand.Rand) agreement {
 // isSkippedField is true for the faults that a decoder shows as a message without that field or key.
 func isSkippedField(_ []byte, refusal error) bool {
 	reason := refusal.Error()
-	return strings.HasSuffix(reason, "required, and missing") || strings.HasSuffix(reason, "another type than the field")
+	return strings.HasSuffix(reason, "required, and missing") ||
+		strings.HasSuffix(reason, "another type than the field")
 }
 
 func makeProtobuf(t *testing.T, r *rand.Rand) agreement {

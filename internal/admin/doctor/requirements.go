@@ -151,7 +151,8 @@ func lostRequirements(c *Cluster) []Finding {
 	return []Finding{{
 		Severity: Risk,
 		Title:    cli.Count(len(ids), "broker") + " lost the requirement of schemas for " + escape.Text(some(topics)),
-		Why: "other brokers have it, but not " + some(names) + ", as after a snapshot from Apache Kafka, which leaves " +
+		Why: "other brokers have it, but not " + some(names) +
+			", as after a snapshot from Apache Kafka, which leaves " +
 			"these keys out. Such a broker accepts any record in the partitions that it leads",
 		Cures: []Cure{{What: "set all the topics' keys for schemas again with weir topic set"}},
 	}}

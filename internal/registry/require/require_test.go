@@ -347,7 +347,8 @@ func TestUnparsableSchemaPassesByItsID(t *testing.T) {
 
 func TestUndecidedRecordIsCounted(t *testing.T) {
 	s := addVersion(t, newState(t), "orders-value", 9, unknownID, schema.JSON, `{"pattern":"a++"}`, false)
-	in := inspect(t, fullValues, s, true, record{value: framed(unknownID, `"b"`)}, record{value: framed(unknownID, "1")})
+	in := inspect(t, fullValues, s, true,
+		record{value: framed(unknownID, `"b"`)}, record{value: framed(unknownID, "1")})
 	if in.Refusal() != nil || in.Unchecked != 1 {
 		t.Errorf("got %+v", in.Findings)
 	}

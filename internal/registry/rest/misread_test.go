@@ -12,7 +12,8 @@ import (
 )
 
 func protoOrder(body string) sr.Schema {
-	return sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message Order { string item = 1; ` + body + ` }`}
+	text := `syntax = "proto3"; message Order { string item = 1; ` + body + ` }`
+	return sr.Schema{Type: sr.TypeProtobuf, Schema: text}
 }
 
 func avroOrder(kind string) sr.Schema {
