@@ -34,10 +34,10 @@ linters:
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
-        - (weir/internal/base/vfs.File).Close
+        - (weir/internal/common/base/vfs.File).Close
         - (net.Conn).Close
         - (net.Listener).Close
-        - (*weir/internal/base/vfs.Shared).Release
+        - (*weir/internal/common/base/vfs.Shared).Release
         - golang.org/x/sys/unix.Close
     errorlint:
       comparison: false # a sentinel that a function of the same package returns unwrapped is compared on hot paths

@@ -78,7 +78,7 @@ dist: build
 test-server:
 	$(GO) build -buildvcs=false -tags faults -ldflags=-w -o bin/weir-under-test ./cmd/weir
 
-test: $(if $(filter file,$(origin PKG)),test-server) ## run the unit tests, a short simulation and a failover; PKG=./internal/storage runs one package
+test: $(if $(filter file,$(origin PKG)),test-server) ## run the unit tests, a short simulation and a failover; PKG=./internal/node/storage runs one package
 	$(CACHED_TEST) -short -p $(JOBS) -parallel 4 $(PKG)
 
 test-process: test-nodes test-seeds ## run the other tests that need only Go: real nodes, and more seeds of the simulation
@@ -89,7 +89,7 @@ test-nodes: test-server
 # With -v, the simulation prints how many seeds of each kind it ran.
 test-seeds:
 	$(GO) test -vet=off -timeout 60m -v -run 'Seeds$$' ./test/sim
-	$(CACHED_TEST) -timeout 60m -run 'Seeds$$|RandomSequences' ./internal/coordinator/group
+	$(CACHED_TEST) -timeout 60m -run 'Seeds$$|RandomSequences' ./internal/node/coordinator/group
 
 # Beyond its limit on renames, git shows moved files as new, and the linter would check old code.
 FOLLOW_RENAMES := n=$${GIT_CONFIG_COUNT:-0}; env GIT_CONFIG_COUNT=$$((n + 1)) GIT_CONFIG_KEY_$$n=diff.renameLimit GIT_CONFIG_VALUE_$$n=0
@@ -99,7 +99,7 @@ lint: ## check the formatting, and run go vet and golangci-lint
 	$(GO) vet -tags $(TAGS) ./...
 	@command -v $(GOLANGCI_LINT) >/dev/null || { echo "install golangci-lint $$(sed -n 's/^lint_version=//p' .ci/run)"; exit 1; }
 	@test "$$(git rev-parse --is-shallow-repository)" = false || { echo 'lint needs the whole history: git fetch --unshallow'; exit 1; }
-	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS) --new-from-rev "$$(git log --format=%H -- internal/base | tail -1)" ./...
+	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS) --new-from-rev "$$(git log --format=%H -- internal/common/base | tail -1)" ./...
 	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS),faults --enable-only lll --new-from-rev c8268af1 ./...
 
 # Every package that starts goroutines, under the race detector; needs a C compiler.
@@ -127,7 +127,7 @@ interop-deps: kafka
 # The comparisons with Apache Kafka that do not depend on other projects' timing; needs kcat.
 SHORT_INTEROP := DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders|ClientLoginsShort|(Tour|Concepts|FirstCluster|SecuredCluster)Page
 interop-short: kafka
-	$(TEST) -tags interop -run Interop ./internal/protocol/records
+	$(TEST) -tags interop -run Interop ./internal/common/protocol/records
 	$(TEST) ./test/kafka/migration ./test/kafka/interop ./test/process/security ./test/kafka/clients \
 	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test($(SHORT_INTEROP))$$'
 

@@ -19,12 +19,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/backup"
-	"weir/internal/backup/capture"
-	"weir/internal/base/clock"
-	"weir/internal/mirror/source"
-	"weir/internal/mirror/source/connect"
-	objectstore "weir/internal/tier/store"
+	"weir/internal/addon/backup"
+	"weir/internal/addon/backup/capture"
+	"weir/internal/addon/mirror/source"
+	"weir/internal/addon/mirror/source/connect"
+	objectstore "weir/internal/addon/tier/store"
+	"weir/internal/common/base/clock"
 	"weir/test/harness/testnode"
 )
 

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/base/vfs"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
-	"weir/internal/tool/adopt"
-	"weir/internal/zookeeper/convert"
+	"weir/internal/addon/zookeeper/convert"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/records"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
+	"weir/internal/ops/tool/adopt"
 	"weir/test/harness/testnode"
 )
 

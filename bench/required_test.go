@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/config"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/config"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

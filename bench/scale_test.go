@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/metalog"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/metalog"
 	"weir/test/harness/testnode"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
 	"weir/test/harness/testnode"
 )
 

@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/batch/compress"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/batch/compress"
 	"weir/test/harness/testnode"
 )
 

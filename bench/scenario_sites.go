@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 	"weir/test/harness/testnode"
 )
 

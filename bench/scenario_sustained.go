@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/base/vfs"
+	"weir/internal/common/base/vfs"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/format"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/format"
 	"weir/test/harness/testnode"
 )
 

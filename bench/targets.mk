@@ -70,7 +70,7 @@ bench-top: build
 
 # The time of weir plan for 100,000 partitions, on few and on many brokers and zones.
 bench-plan:
-	$(TIMED_TEST) ./internal/admin/sizing -run '^$$' -bench '^BenchmarkJudge$$' -benchtime 1x
+	$(TIMED_TEST) ./internal/ops/admin/sizing -run '^$$' -bench '^BenchmarkJudge$$' -benchtime 1x
 
 # 6,000 TLS clients, or CLIENTS, connect at once to Weir and to Apache Kafka, beside an established producer.
 bench-rush: build kafka

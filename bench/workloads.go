@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 )
 
 // group is a list of workloads that share their nodes.

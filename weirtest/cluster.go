@@ -17,7 +17,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/broker/localcluster"
+	"weir/internal/node/broker/localcluster"
 )
 
 // Cluster is a set of nodes in this process.

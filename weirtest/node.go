@@ -1,6 +1,6 @@
 package weirtest
 
-import "weir/internal/broker/localcluster"
+import "weir/internal/node/broker/localcluster"
 
 // Node is one broker and controller of a Cluster.
 type Node struct {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/broker/localcluster"
+	"weir/internal/node/broker/localcluster"
 )
 
 // Option changes what Start starts.

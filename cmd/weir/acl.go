@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin"
-	"weir/internal/security/acl"
-	"weir/internal/tool/access"
+	"weir/internal/common/security/acl"
+	"weir/internal/ops/admin"
+	"weir/internal/ops/tool/access"
 )
 
 const aclWordsHelp = `

@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/broker"
-	"weir/internal/cli"
-	"weir/internal/config"
-	"weir/internal/metadata/format"
-	"weir/internal/metadata/image"
-	"weir/internal/tool/adopt"
-	"weir/internal/zookeeper/convert"
+	"weir/internal/addon/zookeeper/convert"
+	"weir/internal/common/config"
+	"weir/internal/node/broker"
+	"weir/internal/node/metadata/format"
+	"weir/internal/node/metadata/image"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/adopt"
 )
 
 // adoptFlags choose the step of weir adopt; without any it is the check.

@@ -8,13 +8,13 @@ import (
 	"log/slog"
 	"os"
 
-	"weir/internal/admin/client"
-	"weir/internal/base/vfs"
-	"weir/internal/broker"
-	"weir/internal/cli"
-	"weir/internal/metadata/format"
-	"weir/internal/tool/adopt"
-	"weir/internal/zookeeper/bootstrap"
+	"weir/internal/addon/zookeeper/bootstrap"
+	"weir/internal/common/base/vfs"
+	"weir/internal/node/broker"
+	"weir/internal/node/metadata/format"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/adopt"
 )
 
 // examineJoiningBroker checks a broker with zookeeper.connect, which is in ZooKeeper mode or has Weir's controllers there.

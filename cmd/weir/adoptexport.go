@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
-	"weir/internal/config"
-	"weir/internal/tool/adopt"
+	"weir/internal/common/config"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/adopt"
 )
 
 // readCluster reads a ZooKeeper-mode broker's file without judging it: ZooKeeper can be read with settings that Weir refuses.

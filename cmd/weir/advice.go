@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/cli"
-	"weir/internal/tool/doctor"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/doctor"
 )
 
 // runReport runs a command that reports on a cluster. A report on the wrong cluster misleads, so it names one that was not typed.

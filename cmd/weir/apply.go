@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/decode"
-	"weir/internal/tool/apply"
+	"weir/internal/ops/admin/decode"
+	"weir/internal/ops/tool/apply"
 )
 
 func applyCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/base/textfile"
+	"weir/internal/common/base/textfile"
 )
 
 // checkArguments makes the commands below parent name a flag that was pasted with a typographic dash, and treat a wrong

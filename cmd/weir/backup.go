@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
-	"weir/internal/cli/amount"
-	"weir/internal/tool/backup"
-	"weir/internal/tool/mirror"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/backup"
+	"weir/internal/ops/tool/mirror"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 // brokerList is a flag or an argument with node ids, which commas or spaces separate.

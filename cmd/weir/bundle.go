@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/profile"
-	"weir/internal/cli"
-	"weir/internal/cli/amount"
-	"weir/internal/tool/bundle"
+	"weir/internal/ops/admin/profile"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/bundle"
 )
 
 const (

@@ -5,17 +5,17 @@ import (
 	"log/slog"
 	"path/filepath"
 
-	"weir/internal/admin/client"
-	"weir/internal/base/clock"
-	"weir/internal/base/loggers"
-	"weir/internal/base/vfs"
-	"weir/internal/broker"
-	"weir/internal/config"
-	"weir/internal/metadata/format"
-	"weir/internal/protocol/records"
-	"weir/internal/storage/checkpoint"
-	"weir/internal/tool/adopt"
-	"weir/internal/zookeeper/convert"
+	"weir/internal/addon/zookeeper/convert"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/loggers"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/config"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/broker"
+	"weir/internal/node/metadata/format"
+	"weir/internal/node/storage/checkpoint"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/tool/adopt"
 )
 
 // This file runs broker.Check for the start, storage format and adopt. They differ only in what they do with its verdict.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
-	"weir/internal/tool/cluster"
-	"weir/internal/tool/haproxy"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/haproxy"
+	"weir/internal/ops/tool/kafka/cluster"
 )
 
 func clusterCommands() []*cobra.Command {

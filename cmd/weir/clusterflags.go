@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
 )
 
 // addClusterFlags gives a command and its sub-commands the flags that say which cluster is meant.

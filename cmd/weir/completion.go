@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 // completionCommand prints what a shell needs to complete commands, flags, names and files: for weir, and for its tools by the names

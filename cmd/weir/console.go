@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weir/internal/config"
-	"weir/internal/console"
-	"weir/internal/console/sso"
-	"weir/internal/metadata/image"
+	"weir/internal/common/config"
+	"weir/internal/node/metadata/image"
+	"weir/internal/ops/console"
+	"weir/internal/ops/console/sso"
 )
 
 func consoleCommand() *cobra.Command {

@@ -12,12 +12,12 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
-	"weir/internal/admin/client"
-	"weir/internal/base/vfs"
-	"weir/internal/config"
-	"weir/internal/container"
-	"weir/internal/metadata/format"
-	"weir/internal/zookeeper/bootstrap"
+	"weir/internal/addon/zookeeper/bootstrap"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/config"
+	"weir/internal/node/metadata/format"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/container"
 )
 
 // This file connects weir server --from-env to the container that it runs in.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 )
 
 const nodeWithRole = "KAFKA_PROCESS_ROLES=broker KAFKA_NODE_ID=2 KAFKA_CONTROLLER_LISTENER_NAMES=C " +

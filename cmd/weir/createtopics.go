@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/admin/client"
-	"weir/internal/base/clock"
-	"weir/internal/config"
-	"weir/internal/container"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/config"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/container"
 )
 
 // startTopicCreation creates the topics of KAFKA_CREATE_TOPICS in the background, because they may need brokers that start later.

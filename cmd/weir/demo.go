@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/console"
-	"weir/internal/tool/demo"
+	"weir/internal/ops/console"
+	"weir/internal/ops/tool/demo"
 )
 
 func demoCommand() *cobra.Command {

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/base/vfs"
-	"weir/internal/base/vfs/errfs"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/base/vfs/errfs"
 )
 
 // faultsEvery is how often the file of faults is looked at.

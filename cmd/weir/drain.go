@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/tool/cluster"
+	"weir/internal/ops/tool/kafka/cluster"
 )
 
 func drainCommand() *cobra.Command {

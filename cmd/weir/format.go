@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/base/rng"
-	"weir/internal/base/vfs"
-	"weir/internal/config"
-	"weir/internal/metadata/format"
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/config"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/format"
+	"weir/internal/node/storage/checkpoint"
 )
 
 const releaseVariable = "WEIR_RELEASE_VERSION"

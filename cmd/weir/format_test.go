@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/config"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/config"
+	"weir/internal/node/storage/checkpoint"
 )
 
 func TestChooseRelease(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 // The flags for preview and consent: --execute runs a plan, and --yes answers every question.

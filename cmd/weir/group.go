@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/cli/amount"
-	"weir/internal/tool/group"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/group"
 )
 
 func groupCommand() *cobra.Command {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/broker"
-	"weir/internal/cli"
-	"weir/internal/tool/helmhook"
+	"weir/internal/node/broker"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/helmhook"
 )
 
 func helmHookCommand() *cobra.Command {

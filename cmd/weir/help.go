@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 // commandGroup is a group of commands in `weir --help`.

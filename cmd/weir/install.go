@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/cli"
-	"weir/internal/tool/install"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/install"
 )
 
 func installCommand() *cobra.Command {

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 // jmxCommand answers those who look for Apache Kafka's metrics where Java has them.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 // noSuchTool is the exit code of shells for a command that does not exist.

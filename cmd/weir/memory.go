@@ -6,9 +6,9 @@ import (
 	"os"
 	"runtime/debug"
 
-	"weir/internal/base/platform"
-	"weir/internal/config"
-	"weir/internal/network"
+	"weir/internal/common/base/platform"
+	"weir/internal/common/config"
+	"weir/internal/node/network"
 )
 
 // applyMemoryLimit makes the garbage collector respect the process's memory limit, unless GOMEMLIMIT is set, and logs the limits.

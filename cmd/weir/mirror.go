@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
-	"weir/internal/cli/amount"
-	"weir/internal/tool/mirror"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/mirror"
 )
 
 // mirrorAction is an action of weir mirror with the flags that it needs, and the others that it takes.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/cli/amount"
-	"weir/internal/tool/mirror"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/mirror"
 )
 
 func TestMirrorThrottleCanBeLifted(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	adminmove "weir/internal/admin/move"
-	"weir/internal/cli/amount"
-	"weir/internal/metadata/balance"
-	"weir/internal/tool/move"
+	"weir/internal/node/metadata/balance"
+	"weir/internal/ops/admin/client"
+	adminmove "weir/internal/ops/admin/move"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/move"
 )
 
 func moveCommand() *cobra.Command {

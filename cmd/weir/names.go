@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/admin/group"
-	"weir/internal/admin/profile"
-	"weir/internal/cli"
-	"weir/internal/config"
+	"weir/internal/common/config"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/admin/group"
+	"weir/internal/ops/admin/profile"
+	"weir/internal/ops/cli"
 )
 
 // completionTimeout is how long the Tab key may wait for a cluster.

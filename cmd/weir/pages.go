@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 func findTool(name string) (cli.Command, bool) {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/admin/client"
-	"weir/internal/admin/profile"
-	"weir/internal/cli"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/admin/profile"
+	"weir/internal/ops/cli"
 )
 
 func execute(args ...string) (string, error) {

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/admin/sizing"
-	"weir/internal/cli"
-	"weir/internal/cli/amount"
-	"weir/internal/tool/plan"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/admin/sizing"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/plan"
 )
 
 func planCommand() *cobra.Command {

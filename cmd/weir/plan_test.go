@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/admin/client"
+	"weir/internal/ops/admin/client"
 )
 
 func TestPlanReadsAClusterOnlyWhenAsked(t *testing.T) {

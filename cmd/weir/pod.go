@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/base/clock"
-	"weir/internal/base/vfs"
-	"weir/internal/broker/preflight"
-	"weir/internal/config"
-	"weir/internal/container"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/config"
+	"weir/internal/node/broker/preflight"
+	"weir/internal/ops/container"
 )
 
 // awaitPodLimit keeps a pod of the Helm chart up without its node, until the chart's ConfigMap lets the node start.

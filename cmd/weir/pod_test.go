@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"weir/internal/container"
+	"weir/internal/ops/container"
 )
 
 func TestPodLimit(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/profile"
-	"weir/internal/cli"
-	"weir/internal/tool/profiles"
+	"weir/internal/ops/admin/profile"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/profiles"
 )
 
 func profileCommand() *cobra.Command {

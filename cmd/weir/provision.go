@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/manifest"
-	"weir/internal/base/clock"
-	"weir/internal/base/escape"
-	"weir/internal/tool/apply"
-	"weir/internal/tool/topic"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/escape"
+	"weir/internal/ops/admin/manifest"
+	"weir/internal/ops/tool/apply"
+	"weir/internal/ops/tool/topic"
 )
 
 const adminPasswordVariable = "WEIR_ADMIN_PASSWORD"

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/admin"
-	"weir/internal/admin/client"
-	"weir/internal/cli"
+	"weir/internal/ops/admin"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
 	"weir/weirtest"
 )
 

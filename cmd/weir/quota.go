@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/tool/access"
+	"weir/internal/ops/tool/access"
 )
 
 func quotaCommand() *cobra.Command {

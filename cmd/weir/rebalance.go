@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	adminrebalance "weir/internal/admin/rebalance"
-	"weir/internal/cli"
-	"weir/internal/cli/amount"
-	"weir/internal/metadata/balance"
-	"weir/internal/tool/rebalance"
+	"weir/internal/node/metadata/balance"
+	"weir/internal/ops/admin/client"
+	adminrebalance "weir/internal/ops/admin/rebalance"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/rebalance"
 )
 
 func rebalanceCommand() *cobra.Command {

@@ -17,16 +17,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/term"
 
-	"weir/internal/admin/client"
-	"weir/internal/admin/decode"
-	"weir/internal/admin/filter"
-	"weir/internal/admin/keyed"
-	"weir/internal/admin/schemas"
-	"weir/internal/base/textfile"
-	"weir/internal/cli"
-	"weir/internal/security/bounded"
-	"weir/internal/tool/consume"
-	"weir/internal/tool/produce"
+	"weir/internal/common/base/textfile"
+	"weir/internal/common/security/bounded"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/admin/decode"
+	"weir/internal/ops/admin/filter"
+	"weir/internal/ops/admin/keyed"
+	"weir/internal/ops/admin/schemas"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/consume"
+	"weir/internal/ops/tool/produce"
 )
 
 // produceFlags are the flags that need a conversion into produce.Options.

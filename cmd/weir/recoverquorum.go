@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/broker"
-	"weir/internal/cli"
-	"weir/internal/config"
-	"weir/internal/container"
-	"weir/internal/tool/recoverquorum"
+	"weir/internal/common/config"
+	"weir/internal/node/broker"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/container"
+	"weir/internal/ops/tool/recoverquorum"
 )
 
 func recoverQuorumCommand() *cobra.Command {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update docs/reference/commands.md")

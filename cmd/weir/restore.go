@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/cli"
-	"weir/internal/cli/amount"
-	"weir/internal/config"
-	"weir/internal/tier/backend"
-	"weir/internal/tool/liverestore"
-	"weir/internal/tool/restore"
+	"weir/internal/addon/tier/backend"
+	"weir/internal/common/config"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/liverestore"
+	"weir/internal/ops/tool/restore"
 )
 
 const restoreHelp = `Shows what can be restored, and with --execute restores it. It never changes its source.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
-	"weir/internal/tool/liverestore"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/liverestore"
 )
 
 const liveRestoreHelp = `With --from and -b, it brings each --topic back into a running cluster, with its offsets,

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 func runClassSyntax() *cli.Jopt {

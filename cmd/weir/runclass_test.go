@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 func TestClassesNameTools(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
-	"weir/internal/tool/apply"
-	"weir/internal/tool/sandbox"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/apply"
+	"weir/internal/ops/tool/sandbox"
 )
 
 const sandboxGuardName = "sandbox-guard"

@@ -7,12 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/decode"
-	"weir/internal/admin/manifest"
-	"weir/internal/admin/schemas"
-	"weir/internal/cli"
-	"weir/internal/tool/apply"
-	"weir/internal/tool/schema"
+	"weir/internal/ops/admin/decode"
+	"weir/internal/ops/admin/manifest"
+	"weir/internal/ops/admin/schemas"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/apply"
+	"weir/internal/ops/tool/schema"
 )
 
 func schemaCommand() *cobra.Command {

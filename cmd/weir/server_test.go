@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 )
 
 func TestFormatAdviceFitsTheQuorum(t *testing.T) {

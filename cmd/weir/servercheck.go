@@ -15,18 +15,18 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/base/loggers"
-	"weir/internal/base/vfs"
-	"weir/internal/broker"
-	"weir/internal/cli"
-	"weir/internal/config"
-	"weir/internal/container"
-	"weir/internal/metadata/format"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/metalog"
-	"weir/internal/security/login"
-	"weir/internal/tool/adopt"
-	"weir/internal/zookeeper/bootstrap"
+	"weir/internal/addon/zookeeper/bootstrap"
+	"weir/internal/common/base/loggers"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/config"
+	"weir/internal/common/security/login"
+	"weir/internal/node/broker"
+	"weir/internal/node/metadata/format"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/metalog"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/container"
+	"weir/internal/ops/tool/adopt"
 )
 
 func parseDepth(name string) (broker.Depth, error) {

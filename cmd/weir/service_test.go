@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/base/escape"
-	"weir/internal/config"
+	"weir/internal/common/base/escape"
+	"weir/internal/common/config"
 )
 
 func TestJournalPriorities(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/cli"
-	"weir/internal/config"
+	"weir/internal/common/config"
+	"weir/internal/ops/cli"
 )
 
 // A service's hints are pasted into the shell of another user, so they must name the service's own.

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/admin/client"
-	"weir/internal/base/vfs"
-	"weir/internal/config"
-	"weir/internal/container"
-	"weir/internal/metadata/format"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/config"
+	"weir/internal/node/metadata/format"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/container"
 )
 
 const defaultPort = 9092

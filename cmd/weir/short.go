@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
-	"weir/internal/tool/topic"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/topic"
 )
 
 type session = topic.Session

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/cli"
+	"weir/internal/ops/cli"
 )
 
 var startSyntax = cli.Jopt{

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/base/spelling"
-	"weir/internal/cli"
+	"weir/internal/common/base/spelling"
+	"weir/internal/ops/cli"
 )
 
 // onlyCommands is the annotation of a command that does nothing without a sub-command.

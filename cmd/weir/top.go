@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/load"
-	"weir/internal/tool/top"
+	"weir/internal/ops/admin/load"
+	"weir/internal/ops/tool/top"
 )
 
 func topCommand() *cobra.Command {

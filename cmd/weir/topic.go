@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/reader"
-	"weir/internal/cli/amount"
-	"weir/internal/tool/topic"
+	"weir/internal/ops/admin/reader"
+	"weir/internal/ops/cli/amount"
+	"weir/internal/ops/tool/topic"
 )
 
 func topicCommand() *cobra.Command {

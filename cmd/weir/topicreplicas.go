@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/tool/topic"
+	"weir/internal/ops/tool/topic"
 )
 
 func setReplicasCommand() *cobra.Command {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin"
-	"weir/internal/tool/access"
+	"weir/internal/ops/admin"
+	"weir/internal/ops/tool/access"
 )
 
 func userCommand() *cobra.Command {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/cli"
-	"weir/internal/tool/access"
-	"weir/internal/tool/clientsettings"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/access"
+	"weir/internal/ops/tool/clientsettings"
 )
 
 func userSettingsCommand() *cobra.Command {

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/base/escape"
-	"weir/internal/cli"
-	"weir/internal/tool/stop"
-	"weir/internal/zookeeper/discover"
+	"weir/internal/addon/zookeeper/discover"
+	"weir/internal/common/base/escape"
+	"weir/internal/ops/cli"
+	"weir/internal/ops/tool/kafka/stop"
 )
 
 func zkServerSyntax() *cli.Jopt {

@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/admin/client"
-	"weir/internal/base/clock"
-	"weir/internal/base/vfs"
-	"weir/internal/cli"
-	"weir/internal/config"
-	"weir/internal/metadata/format"
-	"weir/internal/zookeeper/bootstrap"
+	"weir/internal/addon/zookeeper/bootstrap"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/config"
+	"weir/internal/node/metadata/format"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/cli"
 )
 
 func newBootstrap(fsys vfs.FS, release *format.Release, logger *slog.Logger) bootstrap.Bootstrap {

@@ -19,13 +19,13 @@ type zone struct {
 func zoneOf(f *goFile, layers map[string]layer) zone {
 	z := zone{test: f.test}
 	pkg, inside := strings.CutPrefix(f.pkg, "internal/")
-	z.prints = !inside || family(pkg) == "tool" || pkg == "cli" || pkg == "protocol/records/gen"
-	z.mute = inside && !f.test && (pkg == "admin" || strings.HasPrefix(pkg, "admin/")) &&
-		f.name != "internal/admin/client/sasl.go" // it has the log of logins and key stores
+	z.prints = !inside || family(pkg) == "ops/tool" || pkg == "ops/cli" || pkg == "common/protocol/records/gen"
+	z.mute = inside && !f.test && family(pkg) == "ops/admin" &&
+		f.name != "internal/ops/admin/client/sasl.go" // it has the log of logins and key stores
 	if l, ok := layerOf(layers, pkg); inside && ok {
 		z.core = l.tier == 2
-		z.below = l.tier <= 3 && pkg != "protocol/records/gen"
-		z.ground = pkg == "base/clock" || pkg == "base/rng" || pkg == "base/vfs"
+		z.below = l.tier <= 3 && pkg != "common/protocol/records/gen"
+		z.ground = pkg == "common/base/clock" || pkg == "common/base/rng" || pkg == "common/base/vfs"
 	}
 	return z
 }
@@ -79,7 +79,7 @@ func (z zone) forbidsImport(p string) string {
 		switch root, _, _ := strings.Cut(p, "/"); {
 		case root == "sync", root == "os", root == "net" && p != "net/netip", root == "log", p == "math/rand", p == "math/rand/v2", p == "crypto/rand":
 			return "a core must not import " + p + ": it is stepped from one goroutine and gets time, dice and input as arguments"
-		case p == module+"/internal/base/vfs", p == module+"/internal/base/clock":
+		case p == module+"/internal/common/base/vfs", p == module+"/internal/common/base/clock":
 			return "a core must not import " + p + ": files and time belong to the runtime that steps it"
 		}
 	}
@@ -90,7 +90,8 @@ func (z zone) forbidsImport(p string) string {
 }
 
 func (z zone) forbids(pkg, name string) string {
-	isOutput := pkg == module+"/internal/cli" && name == "Env" || pkg == "os" && (name == "Stdout" || name == "Stderr")
+	isOutput := pkg == module+"/internal/ops/cli" && name == "Env" ||
+		pkg == "os" && (name == "Stdout" || name == "Stderr")
 	if z.mute && isOutput {
 		return "admin prints nothing: return a result, or report events through a callback"
 	}

@@ -2,8 +2,8 @@ package lint
 
 import "strings"
 
-// checkFolderCycles refuses an import that closes a cycle between the folders of internal/. Go only forbids cycles between
-// packages, and a folder holds several.
+// checkFolderCycles refuses an import that closes a cycle between subsystems. Go only forbids cycles between
+// packages, and a subsystem holds several.
 func checkFolderCycles(t *tree) []Problem {
 	imports := map[string]map[string]bool{}
 	var out []Problem
@@ -28,14 +28,14 @@ func checkFolderCycles(t *tree) []Problem {
 	return out
 }
 
-// folderOf returns the folder of internal/ that holds a package, or "".
+// folderOf returns the subsystem that holds a package, such as "node/storage", or "".
 func folderOf(importPath string) string {
 	rest, ours := strings.CutPrefix(importPath, module+"/internal/")
 	if !ours {
 		return ""
 	}
-	folder, _, _ := strings.Cut(rest, "/")
-	return folder
+	parts := strings.Split(rest, "/")
+	return strings.Join(parts[:min(2, len(parts))], "/")
 }
 
 // reaches reports whether an acyclic graph has a path between two folders.

@@ -77,7 +77,7 @@ func (f *goFile) checkVars(d *ast.GenDecl, declared map[string]bool) []Problem {
 // compilesAtStart reports whether a package that a node hardly uses initializes a variable with a regular expression.
 func (f *goFile) compilesAtStart(value ast.Expr) bool {
 	call, ok := value.(*ast.CallExpr)
-	rare := []string{"admin", "cli", "console", "container", "tool", "zookeeper/bootstrap"}
+	rare := []string{"ops", "addon/zookeeper/bootstrap"}
 	return ok && types.ExprString(call.Fun) == "regexp.MustCompile" &&
 		slices.ContainsFunc(rare, func(folder string) bool { return strings.HasPrefix(f.pkg+"/", "internal/"+folder+"/") })
 }

@@ -46,7 +46,7 @@ func parseLayers(text string) (map[string]layer, error) {
 
 // family returns the folder whose line in layers.txt stands for a package that has none of its own.
 func family(pkg string) string {
-	for _, folder := range []string{"admin", "cli", "console", "tool/internal", "tool"} {
+	for _, folder := range []string{"ops/admin", "ops/cli", "ops/console", "ops/tool/internal", "ops/tool"} {
 		if pkg == folder || strings.HasPrefix(pkg, folder+"/") {
 			return folder
 		}
@@ -94,9 +94,9 @@ func (l layer) forbids(layers map[string]layer, from, to string, test bool) stri
 	target, ok := layerOf(layers, to)
 	related := family(from) == family(to)
 	switch {
-	case related && from != to && family(to) == "tool":
-		return fmt.Sprintf("%s must not import %s: commands do not import each other; move what they share to internal/admin, "+
-			"or to internal/tool/internal if it is flags or output", from, to)
+	case related && from != to && family(to) == "ops/tool":
+		return fmt.Sprintf("%s must not import %s: commands do not import each other; move what they share to "+
+			"internal/ops/admin, or to internal/ops/tool/internal if it is flags or output", from, to)
 	case related, target.tier < l.tier && ok, slices.Contains(l.arrows, family(to)), test && slices.Contains(l.testsOnly, family(to)):
 		return ""
 	case !ok:
@@ -108,22 +108,45 @@ func (l layer) forbids(layers map[string]layer, from, to string, test bool) stri
 		"or, when the direction is right for good, add the arrow in test/lint/layers.txt", from, to, l.tier)
 }
 
-// thirdParty lists the modules that only some folders may import, with the reason.
-func thirdParty() map[string]struct{ allowed, why string } {
-	const client = "the server is no client of itself; use the handler or the core behind it"
-	return map[string]struct{ allowed, why string }{
-		"github.com/twmb/franz-go/pkg/kgo":    {"cmd internal/admin internal/console internal/tool test bench", client},
-		"github.com/twmb/franz-go/pkg/kadm":   {"cmd internal/admin internal/console internal/tool test bench", client},
-		"github.com/spf13/cobra":              {"cmd internal/tool", "flags belong to commands"},
-		"github.com/prometheus/client_golang": {"internal/metrics internal/broker", "packages count in plain atomics in a Stats struct; metrics reads them"},
-		"github.com/golang/snappy":            {"internal/protocol/batch", "codecs are reached through package batch"},
-		"github.com/klauspost/compress":       {"internal/protocol/batch internal/metrics internal/tier/layout", "the codecs of records are reached through package batch"},
-		"gopkg.in/ini.v1":                     {"internal/tier/store/s3", "only Amazon's shared files have this format"},
-		"github.com/minio/minio-go/v7":        {"internal/tier/store/s3 test/harness/seaweed", "the client of S3 must stay replaceable"},
-		"github.com/pierrec/lz4":              {"internal/protocol/batch", "codecs are reached through package batch"},
-		"github.com/tidwall/btree":            {"internal/base/sorted", "use sorted.Map; every package that can reach a generic tree compiles it again"},
-		"github.com/cockroachdb/datadriven":   {"tests", "it is a test library"},
-		"github.com/google/go-cmp":            {"tests", "it is a test library"},
+// importRule lists the folders that may import a module, and says why others may not.
+type importRule struct{ allowed, why string }
+
+// thirdParty lists the modules that only some folders may import.
+func thirdParty() map[string]importRule {
+	client := importRule{
+		"cmd internal/ops/admin internal/ops/console internal/ops/tool test bench",
+		"the server is no client of itself; use the handler or the core behind it",
+	}
+	codec := importRule{"internal/common/protocol/batch", "codecs are reached through package batch"}
+	forTests := importRule{"tests", "it is a test library"}
+	return map[string]importRule{
+		"github.com/twmb/franz-go/pkg/kgo":  client,
+		"github.com/twmb/franz-go/pkg/kadm": client,
+		"github.com/golang/snappy":          codec,
+		"github.com/pierrec/lz4":            codec,
+		"github.com/cockroachdb/datadriven": forTests,
+		"github.com/google/go-cmp":          forTests,
+		"github.com/spf13/cobra":            {"cmd internal/ops/tool", "flags belong to commands"},
+		"gopkg.in/ini.v1": {
+			"internal/addon/tier/store/s3",
+			"only Amazon's shared files have this format",
+		},
+		"github.com/prometheus/client_golang": {
+			"internal/node/metrics internal/node/broker",
+			"packages count in plain atomics in a Stats struct; metrics reads them",
+		},
+		"github.com/klauspost/compress": {
+			"internal/common/protocol/batch internal/node/metrics internal/addon/tier/layout",
+			"the codecs of records are reached through package batch",
+		},
+		"github.com/minio/minio-go/v7": {
+			"internal/addon/tier/store/s3 test/harness/seaweed",
+			"the client of S3 must stay replaceable",
+		},
+		"github.com/tidwall/btree": {
+			"internal/common/base/sorted",
+			"use sorted.Map; every package that can reach a generic tree compiles it again",
+		},
 	}
 }
 

@@ -5,7 +5,7 @@ import "testing"
 func TestLogKeys(t *testing.T) { report(t, checkLogKeys) }
 
 func TestLogKeysRule(t *testing.T) {
-	const file = "internal/broker/a.go"
+	const file = "internal/node/broker/a.go"
 	src := func(body string) string { return "package x\nimport \"log/slog\"\nfunc f() { " + body + " }\n" }
 	for _, b := range []broken{
 		{"a key", one(file, src(`l.Info("a message", "a", 1, "log end", 2)`)), []string{file + `:3 "log end" has a space`}},

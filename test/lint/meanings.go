@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 )
 
-const meaningPackage = "internal/base/meaning"
+const meaningPackage = "internal/common/base/meaning"
 
 // checkMeanings closes the list in package meaning.
 func checkMeanings(t *tree) []Problem {

@@ -5,7 +5,7 @@ import "testing"
 func TestMeanings(t *testing.T) { report(t, checkMeanings) }
 
 func TestMeaningsRule(t *testing.T) {
-	const file = "internal/api/a.go"
+	const file = "internal/node/api/a.go"
 	for body, problem := range map[string]string{
 		`report("weir.new.report")`:                     "weir.new.report is no setting",
 		`report("weir.limits")`:                         "weir.limits is no setting",

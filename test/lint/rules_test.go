@@ -80,17 +80,20 @@ func TestLayerRule(t *testing.T) {
 
 func TestLayersOfCommands(t *testing.T) {
 	layers := theLayers(t)
+	const wire = "common/protocol/wire "
+	const commands = wire + "ops/cli ops/admin/doctor "
+	const all = commands + "ops/console/web ops/tool/internal/message ops/tool/kafka/storage node/broker"
 	for from, allowed := range map[string]string{
-		"broker":             "protocol/wire broker",
-		"cli":                "protocol/wire cli",
-		"admin/group":        "protocol/wire cli admin/doctor",
-		"console/topics":     "protocol/wire cli admin/doctor console/web",
-		"tool/internal/perf": "protocol/wire cli admin/doctor tool/internal/message",
-		"tool/topics":        "protocol/wire cli admin/doctor tool/internal/message",
-		"tool/demo":          "protocol/wire admin/doctor console/web",
+		"node/broker":            wire + "node/broker",
+		"ops/cli":                wire + "ops/cli",
+		"ops/admin/group":        commands,
+		"ops/console/topics":     commands + "ops/console/web",
+		"ops/tool/internal/perf": commands + "ops/tool/internal/message",
+		"ops/tool/kafka/topics":  commands + "ops/tool/internal/message",
+		"ops/tool/demo":          wire + "ops/admin/doctor ops/console/web",
 	} {
 		l, _ := layerOf(layers, from)
-		for _, to := range strings.Fields("protocol/wire cli admin/doctor console/web tool/internal/message tool/storage broker") {
+		for to := range strings.FieldsSeq(all) {
 			want := slices.Contains(strings.Fields(allowed), to)
 			if got := l.forbids(layers, from, to, false) == ""; got != want {
 				t.Errorf("%s imports %s: allowed %v, want %v", from, to, got, want)
@@ -100,7 +103,7 @@ func TestLayersOfCommands(t *testing.T) {
 }
 
 func TestCallRule(t *testing.T) {
-	layers, err := parseLayers("0 base/clock\n2 core\n3 run\n4 srv\n")
+	layers, err := parseLayers("0 common/base/clock\n2 core\n3 run\n4 srv\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,20 +120,22 @@ func TestCallRule(t *testing.T) {
 		{"durations are fine", one("internal/core/a.go", src("time", "_ = 3 * time.Second")), nil},
 		{"goroutine in a core", one("internal/core/a.go", src("", "go f()")), []string{"internal/core/a.go:3 starts no goroutine"}},
 		{"goroutine in its test", one("internal/core/a_test.go", src("", "go f()")), nil},
-		{"imports of a core", one("internal/core/a.go", src("sync net log/slog math/rand/v2 weir/internal/base/vfs net/netip", "")), []string{
+		{"imports of a core", one("internal/core/a.go",
+			src("sync net log/slog math/rand/v2 weir/internal/common/base/vfs net/netip", "")), []string{
 			"internal/core/a.go:2 must not import sync", "internal/core/a.go:3 must not import net",
 			"internal/core/a.go:4 must not import log/slog", "internal/core/a.go:5 must not import math/rand/v2", "internal/core/a.go:6 files and time belong",
 		}},
 		{"clock in a runtime", one("internal/run/a.go", src("time", "time.NewTicker(1)")), []string{"internal/run/a.go:4 clock.Clock"}},
 		{"disk in a runtime", one("internal/run/a.go", src("os", "os.Open(\"x\"); _ = os.O_RDONLY")), []string{"internal/run/a.go:4 vfs.FS"}},
 		{"dice in a runtime", one("internal/run/a.go", src("math/rand", "rand.Int()")), []string{"internal/run/a.go:2 rng.Source"}},
-		{"the clock itself", one("internal/base/clock/a.go", src("time", "time.Now()")), nil},
+		{"the clock itself", one("internal/common/base/clock/a.go", src("time", "time.Now()")), nil},
 		{"a local variable named time", one("internal/run/a.go", src("time", "_ = time.Second; { time := g(); time.Now() }")), nil},
 		{"the server", one("internal/srv/a.go", src("time fmt log os", "time.Now(); fmt.Println(); log.Print(); os.Exit(1); println()")), []string{
 			"internal/srv/a.go:7 fmt.Println", "internal/srv/a.go:7 log.Print", "internal/srv/a.go:7 return an error", "internal/srv/a.go:7 println",
 		}},
-		{"admin prints", one("internal/admin/a/a.go", src("os weir/internal/cli", "g(cli.Env{}, os.Stderr, cli.Size)")),
-			[]string{"internal/admin/a/a.go:5 cli.Env: admin", "internal/admin/a/a.go:5 os.Stderr: admin"}},
+		{"admin prints", one("internal/ops/admin/a/a.go",
+			src("os weir/internal/ops/cli", "g(cli.Env{}, os.Stderr, cli.Size)")),
+			[]string{"internal/ops/admin/a/a.go:5 cli.Env: admin", "internal/ops/admin/a/a.go:5 os.Stderr: admin"}},
 		{"a command prints", one("cmd/weir/main.go", src("fmt os", "fmt.Println(); os.Exit(1)")), nil},
 		{"a sleeping test", one("internal/run/a_test.go", src("time", "time.Sleep(1)")), []string{"internal/run/a_test.go:4 do not sleep"}},
 		{"with a reason", one("internal/run/a_test.go", src("time", "time.Sleep(1) // the kernel closes the port late")), nil},
@@ -151,7 +156,8 @@ func TestGlobalRule(t *testing.T) {
 		{"computed once", one("internal/a/a.go", "package a\nimport \"sync\"\nvar v = sync.OnceValue(f)\nfunc f() int { return 1 }\n"), nil},
 		{"an atomic", one("internal/a/a.go", "package a\nimport \"sync/atomic\"\nvar n atomic.Int64\nvar q atomic.Pointer[int]\n"), []string{"internal/a/a.go:3 shared state", "internal/a/a.go:4 shared state"}},
 		{"assigned in another file", map[string]string{"internal/a/a.go": "package a\nvar m = map[int]int{}\n", "internal/a/b.go": "package a\nfunc f() { m[1] = 2 }\n"}, []string{"internal/a/b.go:2 m is changed here"}},
-		{"a tool's pattern", one("internal/tool/a/a.go", "package a\nvar p = regexp.MustCompile(`a`)\n"), []string{"internal/tool/a/a.go:2 every node would compile p"}},
+		{"a tool's pattern", one("internal/ops/tool/a/a.go", "package a\nvar p = regexp.MustCompile(`a`)\n"),
+			[]string{"internal/ops/tool/a/a.go:2 every node would compile p"}},
 		{"a local of the same name", map[string]string{"internal/a/a.go": "package a\nvar m = 1\n", "internal/a/b.go": "package a\nfunc f() { m := 2; m++ }\n"}, nil},
 	} {
 		b.run(t, checkGlobals)

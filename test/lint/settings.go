@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 )
 
 // checkSettings keeps settings with the runtimes that use them: package broker looks up no key, and a core gets typed options.
@@ -14,7 +14,7 @@ func checkSettings(t *tree, layers map[string]layer) []Problem {
 	for _, f := range t.goSrc {
 		switch {
 		case f.test:
-		case f.pkg == "internal/broker":
+		case f.pkg == "internal/node/broker":
 			out = append(out, f.findLookups()...)
 		case zoneOf(f, layers).core:
 			out = append(out, f.findConfigInCore()...)
@@ -50,11 +50,13 @@ func (f *goFile) findLookups() []Problem {
 // findConfigInCore reports a core's import of package config. The cores that validate, show or convert stored configurations
 // may use its rules, but not the configuration of a node.
 func (f *goFile) findConfigInCore() []Problem {
-	const path, advice = module + "/internal/config", "a core gets typed options from the settings.go of the runtime that steps it"
+	const path = module + "/internal/common/config"
+	const advice = "a core gets typed options from the settings.go of the runtime that steps it"
 	var out []Problem
 	if !slices.Contains([]string{
-		"internal/metadata/controller", "internal/metadata/mirror", "internal/metadata/racks", "internal/mirror/plan",
-		"internal/zookeeper/znodes", "internal/zookeeper/convert", "internal/metadata/policy",
+		"internal/node/metadata/controller", "internal/node/metadata/mirror", "internal/node/metadata/racks",
+		"internal/addon/mirror/plan",
+		"internal/addon/zookeeper/znodes", "internal/addon/zookeeper/convert", "internal/node/metadata/policy",
 	}, f.pkg) {
 		for _, spec := range f.ast.Imports {
 			if strings.Trim(spec.Path.Value, `"`) == path {

@@ -130,7 +130,8 @@ func (t *tree) deadPath(quote string) string {
 		return ""
 	}
 	var found string
-	for _, dir := range []string{"", "internal/"} {
+	roots := []string{"", "internal/", "internal/common/", "internal/node/", "internal/addon/", "internal/ops/"}
+	for _, dir := range roots {
 		head, _, _ := strings.Cut(p, "/")
 		if !t.exists(dir + head) {
 			continue

@@ -35,7 +35,7 @@ func (p Problem) String() string {
 // goFile is one parsed Go file.
 type goFile struct {
 	name      string // relative to the repository, with slashes
-	pkg       string // its folder: "internal/storage"
+	pkg       string // its folder: "internal/node/storage"
 	test      bool
 	generated bool
 	lines     int

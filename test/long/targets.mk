@@ -169,7 +169,7 @@ newest-librdkafka: interop-deps
 
 # The code that macOS uses instead of Linux's fast paths, with real nodes; needs ps.
 portable:
-	$(TEST) -short -tags portable ./internal/base/platform ./internal/base/vfs ./internal/network ./weirtest
+	$(TEST) -short -tags portable ./internal/common/base/platform ./internal/common/base/vfs ./internal/node/network ./weirtest
 
 race-faults:
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short $(RACE) -timeout 120m ./test/sim
@@ -186,7 +186,7 @@ fuzz:
 # 2,000 seeds of a whole cluster, 10,000 of one node's journals, and 200 of the power-cut and scenario tests.
 sim:
 	WEIR_SEEDS=2000 $(SIM) -run 'TestSeeds$$'
-	WEIR_SEEDS=10000 $(TEST) -timeout 60m -run TestJournalSimulation ./internal/storage/dirs
+	WEIR_SEEDS=10000 $(TEST) -timeout 60m -run TestJournalSimulation ./internal/node/storage/dirs
 	WEIR_SEEDS=200 $(TEST) -timeout 60m -run 'PowerCut|Scenario|Random|Simulation' ./internal/...
 
 # 10,000 seeds with tiered storage on a store that fails.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/base/topicset"
-	"weir/internal/base/vfs"
-	"weir/internal/metadata/image"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/base/topicset"
+	"weir/internal/common/base/vfs"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/storage/checkpoint"
 )
 
 // With synced writes, any two of three nodes recover from power cuts by themselves, and lose nothing.

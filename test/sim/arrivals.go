@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/replication/partition"
 )
 
 // replayAge is far beyond every retention, but too short for producer ids to expire.

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"time"
 
-	repo "weir/internal/backup"
-	"weir/internal/backup/capture"
-	"weir/internal/base/clock"
-	"weir/internal/mirror/source"
-	"weir/internal/mirror/source/connect"
+	repo "weir/internal/addon/backup"
+	"weir/internal/addon/backup/capture"
+	"weir/internal/addon/mirror/source"
+	"weir/internal/addon/mirror/source/connect"
+	"weir/internal/common/base/clock"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"path"
 	"slices"
 
-	"weir/internal/base/vfs"
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/base/vfs/memfs"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/storage/checkpoint"
 )
 
 // backup is a copy of a node's log directories.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/base/rng"
-	"weir/internal/metadata/balance"
-	"weir/internal/metadata/controller"
+	"weir/internal/common/base/rng"
+	"weir/internal/node/metadata/balance"
+	"weir/internal/node/metadata/controller"
 )
 
 // drawBalance turns automatic balancing on in some runs that have a spare broker.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/storage"
+	"weir/internal/node/storage"
 )
 
 // branches is every history of a source partition that allows unclean elections, by leader epoch. The ledger's model follows

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/tier/archive"
-	"weir/internal/tier/store"
+	"weir/internal/addon/tier/archive"
+	"weir/internal/addon/tier/store"
 )
 
 // bucket is the object store of a tier or of a backup. Its own methods respond at once and never fail; nodes use it

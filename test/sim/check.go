@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/base/vfs"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/replication/partition"
+	"weir/internal/node/storage"
 )
 
 // checker holds what is true of the cluster as a whole, found out by looking at every

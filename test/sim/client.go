@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/replication/partition"
 )
 
 // client is what asks brokers, in a task.

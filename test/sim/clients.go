@@ -7,15 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/config"
-	"weir/internal/coordinator/groups"
-	"weir/internal/coordinator/sharestore"
-	"weir/internal/coordinator/txns"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/kraft"
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/config"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/coordinator/groupruntime"
+	"weir/internal/node/coordinator/sharestore"
+	"weir/internal/node/coordinator/txnruntime"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/kraft"
+	"weir/internal/node/replication/partition"
+	"weir/internal/node/storage/checkpoint"
 )
 
 // The topics: of one, nothing may be lost; of the other, leaders may be elected uncleanly. With workers there is no
@@ -36,13 +36,13 @@ func (w *World) topics() []string {
 		return names
 	}
 	if w.set.Workers {
-		return []string{safeTopic, outTopic, groups.OffsetsTopic, txns.Topic}
+		return []string{safeTopic, outTopic, groupruntime.OffsetsTopic, txnruntime.Topic}
 	}
 	if w.set.DeadLetters {
-		return []string{safeTopic, groups.OffsetsTopic, sharestore.Topic, queueTopic}
+		return []string{safeTopic, groupruntime.OffsetsTopic, sharestore.Topic, queueTopic}
 	}
 	if w.set.Shares {
-		return []string{safeTopic, groups.OffsetsTopic, sharestore.Topic}
+		return []string{safeTopic, groupruntime.OffsetsTopic, sharestore.Topic}
 	}
 	return []string{safeTopic, wildTopic}
 }

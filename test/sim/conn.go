@@ -12,9 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
-	"weir/internal/network"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/network"
 )
 
 // No socket is ever opened for these ports and hosts.

@@ -11,10 +11,10 @@ import (
 	"path"
 	"slices"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/uuid"
-	"weir/internal/tier"
-	"weir/internal/tier/archive"
+	"weir/internal/addon/tier"
+	"weir/internal/addon/tier/archive"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/uuid"
 )
 
 // copies follows the committed records of the metadata topic, and checks them and the store against each other.

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/share"
-	"weir/internal/share/delivery"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/share"
+	"weir/internal/node/share/delivery"
 )
 
 // deliveries checks the promises of a share group. It looks at requests and responses at the brokers, since either can be lost.

@@ -7,13 +7,13 @@ import (
 	"path"
 	"strings"
 
-	"weir/internal/base/vfs"
-	"weir/internal/base/vfs/errfs"
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/base/vfs/errfs"
+	"weir/internal/common/base/vfs/memfs"
+	"weir/internal/common/protocol/records"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/storage/checkpoint"
 )
 
 // mount gives the stopped node another disk.

@@ -3,9 +3,9 @@ package sim
 import (
 	"slices"
 
-	"weir/internal/metadata/drain"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/records"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/metadata/drain"
+	"weir/internal/node/metadata/image"
 )
 
 // checkDrainRecord follows a committed config record. The image already has it, even in an open transaction.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/rng"
-	"weir/internal/base/sorted"
-	"weir/internal/metadata/drain"
-	"weir/internal/metadata/image"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/base/sorted"
+	"weir/internal/node/metadata/drain"
+	"weir/internal/node/metadata/image"
 )
 
 // drawDrains uses a random source of its own, which leaves the other choices as they are.

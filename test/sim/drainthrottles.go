@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/balance"
-	"weir/internal/metadata/image"
+	"weir/internal/node/metadata/balance"
+	"weir/internal/node/metadata/image"
 )
 
 // runUnderThrottle leaves a throttle behind that lets nothing pass, and then acts. The drained brokers must bring

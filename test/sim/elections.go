@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/storage"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/storage"
 )
 
 // logOf returns the node's log of a partition, or nil if it has none open.

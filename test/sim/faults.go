@@ -5,13 +5,13 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/base/vfs/errfs"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
-	"weir/internal/storage"
-	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/dirs"
+	"weir/internal/common/base/vfs/errfs"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/storage"
+	"weir/internal/node/storage/checkpoint"
+	"weir/internal/node/storage/dirs"
 )
 
 func (w *World) startFaults() {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
-	"weir/internal/replication/partition"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/replication/partition"
 )
 
 // In some storage runs a node gets another file at each start, which may delete or compact far sooner than the model

@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/base/vfs"
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/metadata/metalog"
-	"weir/internal/protocol/batch"
-	"weir/internal/storage"
-	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/dirs"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/base/vfs/memfs"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/metalog"
+	"weir/internal/node/storage"
+	"weir/internal/node/storage/checkpoint"
+	"weir/internal/node/storage/dirs"
 )
 
 // unverifiedFor is how long appends are assumed to stay in the page cache, so that no flip reaches them.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/vfs"
-	"weir/internal/protocol/logend"
-	"weir/internal/storage"
-	"weir/internal/storage/segment"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/logend"
+	"weir/internal/node/storage"
+	"weir/internal/node/storage/segment"
 )
 
 // The reasons for which a partition may need an operator's election although all its brokers run. In the last three an open

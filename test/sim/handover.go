@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/base/vfs/errfs"
+	"weir/internal/common/base/vfs/errfs"
 )
 
 // eagerTickMs makes the watchdog reach verdicts within the short faults of a random run.

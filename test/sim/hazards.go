@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/base/rng"
-	"weir/internal/base/vfs/errfs"
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/base/vfs/errfs"
+	"weir/internal/common/protocol/uuid"
 )
 
 // hazard is a kind of fault, or of an operator's action, in a storage run.

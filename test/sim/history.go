@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/metalog"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/metalog"
 )
 
 // replaceVoter gives one voter of a healthy cluster an empty disk. It has to get everything back from the others.

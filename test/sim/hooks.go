@@ -7,19 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/api"
-	"weir/internal/base/clock"
-	"weir/internal/broker/observe"
-	"weir/internal/coordinator/groups"
-	"weir/internal/coordinator/txns"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/quorum"
-	"weir/internal/replication"
-	"weir/internal/replication/watchdog"
-	"weir/internal/storage"
-	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/cleaner"
-	"weir/internal/storage/dirs"
+	"weir/internal/common/base/clock"
+	"weir/internal/node/api"
+	"weir/internal/node/broker/observe"
+	"weir/internal/node/coordinator/groupruntime"
+	"weir/internal/node/coordinator/txnruntime"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/quorum"
+	"weir/internal/node/replication"
+	"weir/internal/node/replication/watchdog"
+	"weir/internal/node/storage"
+	"weir/internal/node/storage/checkpoint"
+	"weir/internal/node/storage/cleaner"
+	"weir/internal/node/storage/dirs"
 )
 
 // addChecks places the simulation's checks and counters between the parts of a broker.
@@ -48,9 +48,9 @@ func (n *node) addChecks(options any) {
 		o.Controller = checkedProposals{o.Controller, n}
 	case *cleaner.Options:
 		o.Checkpoints = checkedCheckpoints{o.Checkpoints, n}
-	case *txns.Options:
+	case *txnruntime.Options:
 		o.Leaders, o.Clock = countedLeaders{o.Leaders, n.w}, stallingClock{n.clock, &n.w.states}
-	case *groups.Options:
+	case *groupruntime.Options:
 		o.Clock = stallingClock{n.clock, &n.w.offsets}
 	case *watchdog.Options:
 		changed := o.OnChange

@@ -72,7 +72,7 @@ func (m mutation) hunt(t *testing.T) {
 	}
 	bin, pkg := filepath.Join(dir, "sim.test"), "."
 	if m.inJournal {
-		pkg = "../../internal/storage/dirs"
+		pkg = "../../internal/node/storage/dirs"
 	}
 	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-w",
 		"-overlay", filepath.Join(dir, "overlay.json"), "-o", bin, pkg)

@@ -6,8 +6,8 @@ import (
 	"path"
 	"time"
 
-	"weir/internal/base/vfs"
-	"weir/internal/storage/journal"
+	"weir/internal/common/base/vfs"
+	"weir/internal/node/storage/journal"
 )
 
 // drawJournalPace makes some journals wrap all the time, some decline records, and some keep entries for a whole run.

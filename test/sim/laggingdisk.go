@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/base/clock"
-	"weir/internal/replication"
+	"weir/internal/common/base/clock"
+	"weir/internal/node/replication"
 )
 
 // delayDisks lets the disks of a broker with several fall behind the published image, and catch up in one step.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/replication/partition"
+	"weir/internal/node/storage"
 )
 
 // ledger keeps a partition's model up to date, and compares the replicas' offsets with it after every step.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/metadata/image"
 )
 
 // lineage has every batch that a partition has ever committed. It is a tree, because a point rightly keeps a tail that

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"weir/internal/base/clock"
-	"weir/internal/base/loggers"
-	"weir/internal/replication"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/loggers"
+	"weir/internal/node/replication"
 )
 
 // timed tells the world's time instead of ours.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/base/rng"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/image"
 )
 
 // A power cut or an unclean election may take the tail of a log. Each promise to a client therefore carries the moment of

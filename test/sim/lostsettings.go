@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
-	topicpolicy "weir/internal/metadata/policy"
+	"weir/internal/node/metadata/image"
+	topicpolicy "weir/internal/node/metadata/policy"
 )
 
 // In some storage runs the nodes' files have a short default retention, and amid the faults a client removes the

@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/kraft"
-	"weir/internal/metadata/metalog"
-	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/protocol/records"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/kraft"
+	"weir/internal/node/metadata/metalog"
+	"weir/internal/node/storage/checkpoint"
 )
 
 // metaTruth is what is known of the metadata log and the images it makes. It follows

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/metadata/mirror"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/mirror"
 )
 
 // mirrored is what a ledger knows about a partition that is a mirror, or was one. It compares each batch that the destination

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/group"
-	"weir/internal/metadata/mirror"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/coordinator/group"
+	"weir/internal/node/metadata/mirror"
 )
 
 const mirroredGroup = "readers"

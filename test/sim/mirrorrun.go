@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/mirror"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/mirror"
 )
 
 // side is what a cluster has in a run with two. The first begins as the source, and the second mirrors it.

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/base/rng"
-	"weir/internal/coordinator/groups"
-	"weir/internal/coordinator/txns"
-	"weir/internal/metadata/mirror"
+	"weir/internal/common/base/rng"
+	"weir/internal/node/coordinator/groupruntime"
+	"weir/internal/node/coordinator/txnruntime"
+	"weir/internal/node/metadata/mirror"
 )
 
 // FirstMirrorSeed is the first seed with two clusters. All later ones have two as well.
@@ -21,8 +21,8 @@ const mirrorTimeout = 30 * time.Second
 
 // The coordinators' topics in a mirror run.
 const (
-	offsetsTopic topicKind = groups.OffsetsTopic
-	statesTopic  topicKind = txns.Topic
+	offsetsTopic topicKind = groupruntime.OffsetsTopic
+	statesTopic  topicKind = txnruntime.Topic
 )
 
 // internal reports whether brokers write the topic, and no client does.

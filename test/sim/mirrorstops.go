@@ -3,10 +3,10 @@ package sim
 import (
 	"slices"
 
-	"weir/internal/api"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/mirror"
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/api"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/mirror"
 )
 
 // checkMirrorReports makes a broker check each stop that it reports.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
-	"weir/internal/coordinator/txns"
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
-	sequences "weir/internal/storage/producer"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/coordinator/txnruntime"
+	"weir/internal/node/replication/partition"
+	sequences "weir/internal/node/storage/producer"
 )
 
 // discardedHistory is the model of a partition as it was before it lost its tail. A mirror may still follow it.
@@ -96,7 +96,7 @@ func (s *side) rewindOffsets(fork int64) {
 
 // countedLeaders counts the hanging transactions that a broker ends.
 type countedLeaders struct {
-	txns.Leaders
+	txnruntime.Leaders
 	w *World
 }
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
 )
 
 // model is what clients were promised about one partition: its committed records as they were written, whatever

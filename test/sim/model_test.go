@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
-	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/replication/partition"
+	"weir/internal/node/storage"
 )
 
 func dataBatch(offset, pid int64, seq int32, transactional bool, key string, value []byte) batch.Batch {

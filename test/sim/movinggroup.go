@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/group"
+	"weir/internal/node/coordinator/group"
 )
 
 // movingGroup commits at the source, and also on the mirror before that has ended.

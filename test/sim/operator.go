@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
-	"weir/internal/config"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/mirror"
-	"weir/internal/mirror/cutover"
-	"weir/internal/mirror/survey"
+	"weir/internal/addon/mirror/cutover"
+	"weir/internal/addon/mirror/survey"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/config"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/mirror"
 )
 
 const linkName = "link"

@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/txn"
-	"weir/internal/coordinator/txns"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
-	"weir/internal/storage"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/coordinator/txn"
+	"weir/internal/node/coordinator/txnruntime"
+	"weir/internal/node/storage"
 )
 
 // outcomes checks the workers' transactions against the committed log of the output, and against what read_committed shows.
@@ -192,7 +192,7 @@ func (c *checker) sendsMarker(n *node, m kmsg.WriteTxnMarkersRequestMarker) {
 				stored, _, err = txn.ParseRecord(rec.Key, rec.Value)
 			}
 			if err != nil {
-				c.w.fail("%s cannot be read at %d: %v", txns.Topic, b.BaseOffset(), err)
+				c.w.fail("%s cannot be read at %d: %v", txnruntime.Topic, b.BaseOffset(), err)
 			} else if x := stored.Txn; x != nil && x.ProducerID == m.ProducerID && (x.Status == txn.PrepareCommit || x.Status == txn.PrepareAbort) {
 				c.w.fail("node %d sends a marker of producer %d while its %s at %d is not committed", n.id, m.ProducerID, x.Status, rec.Offset)
 			}

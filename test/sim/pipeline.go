@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/replication/partition"
+	"weir/internal/node/replication/partition"
 )
 
 // pipeliner is a new idempotent producer that sends batches to one broker, and has not read the responses yet.

@@ -8,11 +8,11 @@ import (
 	"maps"
 	"slices"
 
-	repo "weir/internal/backup"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/mirror"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/uuid"
+	repo "weir/internal/addon/backup"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/mirror"
 )
 
 // pointChecker reads a backup's bucket directly, without faults.

@@ -5,8 +5,8 @@ import (
 	"path"
 	"slices"
 
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage/segment"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/storage/segment"
 )
 
 // An operator frees disks by removing the oldest segment files of stopped nodes. Their records may be given up unless

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"weir/internal/replication/partition"
+	"weir/internal/node/replication/partition"
 )
 
 // maxISRChanges bounds the changes of one ISR during a standing fault: each replica may leave, join and leave again.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/config"
-	"weir/internal/metadata/drain"
+	"weir/internal/common/config"
+	"weir/internal/node/metadata/drain"
 )
 
 // properties is a server.properties that is being written.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	topicpolicy "weir/internal/metadata/policy"
+	topicpolicy "weir/internal/node/metadata/policy"
 )
 
 const protectedEvery, protectedRemainder = 22, 10

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/replication/partition"
 )
 
 // readOutput is a consumer with isolation.level=read_committed.

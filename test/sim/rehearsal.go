@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/metadata/mirror"
-	"weir/internal/mirror/cutover"
-	"weir/internal/mirror/survey"
+	"weir/internal/addon/mirror/cutover"
+	"weir/internal/addon/mirror/survey"
+	"weir/internal/node/metadata/mirror"
 )
 
 // rehearse fails over while the source's clients go on, lets other clients use the destination, and rejoins the source.

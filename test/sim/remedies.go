@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/storage/salvage"
+	"weir/internal/node/storage/salvage"
 )
 
 // The operator of a storage run follows docs/operate/recovery.md, and acts on what weir doctor or a node's log shows. What only

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/wire"
-	"weir/internal/replication/partition"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/replication/partition"
 )
 
 // answer is a broker's response.

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/base/vfs"
-	"weir/internal/metadata/mirror"
-	"weir/internal/protocol/batch"
-	"weir/internal/storage"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/mirror"
+	"weir/internal/node/storage"
 )
 
 // beginReversal suspends the checks of a partition that becomes a mirror, as an unclean election does, until a leader has dropped

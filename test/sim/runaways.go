@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/base/vfs/space"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/base/vfs/memfs"
+	"weir/internal/common/base/vfs/space"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/image"
 )
 
 // In some runs one topic fills its disks, twice. The first time lasts as long as the other faults, and the usual checks

@@ -4,27 +4,27 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/base/clock"
-	"weir/internal/broker"
-	"weir/internal/coordinator/groups"
-	"weir/internal/coordinator/txns"
-	"weir/internal/metadata/controller"
-	"weir/internal/metadata/detector"
-	"weir/internal/metadata/lifecycle"
-	"weir/internal/metadata/liveness"
-	"weir/internal/metadata/metalog"
-	"weir/internal/metadata/quorum"
-	"weir/internal/mirror/copier"
-	"weir/internal/mirror/link"
-	"weir/internal/replication"
-	"weir/internal/replication/watchdog"
-	"weir/internal/storage"
-	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/cleaner"
-	"weir/internal/storage/dirs"
-	"weir/internal/tier/logview"
-	"weir/internal/tier/manager"
-	"weir/internal/tier/reader"
+	"weir/internal/addon/mirror/copier"
+	"weir/internal/addon/mirror/link"
+	"weir/internal/addon/tier/logview"
+	"weir/internal/addon/tier/manager"
+	"weir/internal/addon/tier/reader"
+	"weir/internal/common/base/clock"
+	"weir/internal/node/broker"
+	"weir/internal/node/coordinator/groupruntime"
+	"weir/internal/node/coordinator/txnruntime"
+	"weir/internal/node/metadata/controller"
+	"weir/internal/node/metadata/detector"
+	"weir/internal/node/metadata/lifecycle"
+	"weir/internal/node/metadata/liveness"
+	"weir/internal/node/metadata/metalog"
+	"weir/internal/node/metadata/quorum"
+	"weir/internal/node/replication"
+	"weir/internal/node/replication/watchdog"
+	"weir/internal/node/storage"
+	"weir/internal/node/storage/checkpoint"
+	"weir/internal/node/storage/cleaner"
+	"weir/internal/node/storage/dirs"
 )
 
 // speedup divides the pauses of repair and scrub.
@@ -63,9 +63,9 @@ func (n *node) scaleDown(options any) {
 	case *cleaner.Options:
 		configured := o.Config
 		o.Config = func() cleaner.Config { return w.scaleCleaner(configured()) }
-	case *txns.Options:
+	case *txnruntime.Options:
 		o.Timeout += s.stallAllowance()
-	case *groups.Options:
+	case *groupruntime.Options:
 		o.Timeout += s.stallAllowance()
 		if s.Mirror.Expiry {
 			o.Config.Retention, o.Config.CheckEvery = 300*ms, 100*ms

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/replication/partition"
+	"weir/internal/node/storage"
 )
 
 // errUnreadable wraps a refusal to serve, which breaks no promise while faults last.

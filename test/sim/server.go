@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"net"
 
-	"weir/internal/base/clock"
-	"weir/internal/config"
-	"weir/internal/network"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/config"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/network"
 )
 
 // server takes the place of a listener's sockets. It passes requests to the broker's own table of handlers.

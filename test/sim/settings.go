@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/base/rng"
+	"weir/internal/common/base/rng"
 )
 
 // Settings is what a seed decides before anything happens.

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"weir/internal/metadata/image"
+	"weir/internal/node/metadata/image"
 )
 
 // What a loss takes from the promises of a share group:

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/share"
-	"weir/internal/share/delivery"
+	"weir/internal/node/share"
+	"weir/internal/node/share/delivery"
 )
 
 // sharer is a member of the share group. It accepts, releases, rejects or forgets what it gets, and retries late acknowledgements.

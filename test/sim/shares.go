@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/rng"
-	"weir/internal/metadata/image"
-	"weir/internal/share"
+	"weir/internal/common/base/rng"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/share"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/metadata/drain"
-	"weir/internal/metadata/slowness"
+	"weir/internal/node/metadata/drain"
+	"weir/internal/node/metadata/slowness"
 )
 
 // The first wait of an automatic drain, in runs with the simulation's timeouts and with the product's.

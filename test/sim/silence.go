@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"weir/internal/base/rng"
+	"weir/internal/common/base/rng"
 )
 
 // detection is how a run uses the detector of silent nodes. The empty value leaves it off.

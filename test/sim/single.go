@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/journal"
+	"weir/internal/common/base/vfs/memfs"
+	"weir/internal/node/storage/checkpoint"
+	"weir/internal/node/storage/journal"
 )
 
 // A single node has no replica to repair from, so its hazards are those that the manual says it survives alone.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/coordinator/txn"
+	"weir/internal/node/coordinator/txn"
 )
 
 // The sink is a worker that, like Flink's, cannot repeat a transaction once all its sends have succeeded. It outlasts

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/metadata/image"
+	"weir/internal/node/metadata/image"
 )
 
 // loseSite takes a recovered cluster under load through the loss of a site, which may come on top of an earlier fault.

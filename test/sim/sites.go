@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/rng"
-	"weir/internal/config"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/racks"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/config"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/racks"
 )
 
 // layout has the site of each node, from node 1 on. It is empty in a run without sites.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/base/clock"
-	"weir/internal/base/vfs"
-	"weir/internal/base/vfs/errfs"
-	"weir/internal/metadata/image"
-	"weir/internal/replication/partition"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/base/vfs/errfs"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/replication/partition"
 )
 
 // A task must not wait while it holds a log's lock. So a slow disk delays only the watchdog's probes, and an operation

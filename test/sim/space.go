@@ -12,14 +12,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/base/vfs/space"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/handover"
-	"weir/internal/storage"
-	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/dirs"
+	"weir/internal/common/base/vfs/memfs"
+	"weir/internal/common/base/vfs/space"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/replication/handover"
+	"weir/internal/node/storage"
+	"weir/internal/node/storage/checkpoint"
+	"weir/internal/node/storage/dirs"
 )
 
 // A disk fills with a topic of its own, so that every workload can meet a full disk without losing records to the remedy.

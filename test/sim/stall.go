@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
+	"weir/internal/node/metadata/image"
 )
 
 const maxStall = 5 * sessionMs * time.Millisecond

@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clockguard"
-	"weir/internal/base/rng"
-	"weir/internal/replication/partition"
-	"weir/internal/tier"
+	"weir/internal/addon/tier"
+	"weir/internal/common/base/clockguard"
+	"weir/internal/common/base/rng"
+	"weir/internal/node/replication/partition"
 )
 
 // topicKind is the name of a topic with one partition, and says how it is configured and written.

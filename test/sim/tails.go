@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/storage"
+	"weir/internal/node/storage"
 )
 
 // A power cut of the last complete replica may take what that replica had not flushed, and nothing else. The model is then cut

@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"weir/internal/base/clock"
+	"weir/internal/common/base/clock"
 )
 
 // tasks is straight-line code that waits now and then: the requests that a node handles,

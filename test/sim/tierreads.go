@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/node/replication/partition"
+	"weir/internal/node/storage"
 )
 
 // tierRead is a consumer of one in-sync replica of a tiered topic. It runs as a task of the node, because the handlers may

@@ -10,12 +10,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/kraft"
-	"weir/internal/protocol/uuid"
-	"weir/internal/replication/partition"
-	"weir/internal/tier"
-	"weir/internal/tier/archive"
+	"weir/internal/addon/tier"
+	"weir/internal/addon/tier/archive"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/kraft"
+	"weir/internal/node/replication/partition"
 )
 
 // disturbStore lets the store fail for one node or for all.

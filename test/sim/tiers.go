@@ -7,11 +7,11 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage"
-	"weir/internal/tier"
+	"weir/internal/addon/tier"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/storage"
 )
 
 // remoteTier is what a ledger knows about the remote part of its partition. Its promise is that finished copies hold the

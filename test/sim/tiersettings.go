@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/base/rng"
-	"weir/internal/config"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/config"
 )
 
 const (

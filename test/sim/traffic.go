@@ -5,10 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/vfs"
-	"weir/internal/metadata/kraft"
-	"weir/internal/metadata/kraft/rpc"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/metadata/kraft"
+	"weir/internal/node/metadata/kraft/rpc"
 )
 
 // checkRequest sees a request between nodes when it is sent.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/replication/partition"
+	"weir/internal/node/replication/partition"
 )
 
 // leaderWriter writes to one partition with acks=1, so often that the followers are nearly always behind.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/base/vfs"
-	"weir/internal/base/vfs/errfs"
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/base/vfs/errfs"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/storage/checkpoint"
 )
 
 // volume is a log directory on a disk of its own. In a storage run the metadata log has another one, which can only share its space, so that a voter

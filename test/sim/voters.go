@@ -5,12 +5,12 @@ import (
 	"path"
 	"slices"
 
-	"weir/internal/base/rng"
-	"weir/internal/base/vfs"
-	"weir/internal/metadata/kraft"
-	"weir/internal/metadata/metalog"
-	"weir/internal/protocol/records"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/metadata/kraft"
+	"weir/internal/node/metadata/metalog"
+	"weir/internal/node/storage/checkpoint"
 )
 
 const voters = 3 // at most

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/coordinator/txn"
+	"weir/internal/node/coordinator/txn"
 )
 
 // A worker is one instance of an application: a member of a group that reads one topic

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/txn"
+	"weir/internal/node/coordinator/txn"
 )
 
 // join makes the worker a member of the group and gives it partitions.

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/txn"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/coordinator/txn"
+	"weir/internal/node/metadata/image"
 )
 
 // init gives the worker an identity to write with, which ends what an earlier instance was

@@ -8,11 +8,11 @@ import (
 	"runtime/debug"
 	"time"
 
-	"weir/internal/base/clock"
-	"weir/internal/base/rng"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/wire"
-	"weir/internal/storage/segment"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/storage/segment"
 )
 
 // timeline is the time and the outcome of a run, which its clusters share.

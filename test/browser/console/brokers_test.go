@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/base/platform"
-	"weir/internal/cli"
+	"weir/internal/common/base/platform"
+	"weir/internal/ops/cli"
 	"weir/test/harness/testnode"
 )
 

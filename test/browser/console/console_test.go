@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"weir/internal/base/platform"
+	"weir/internal/common/base/platform"
 	"weir/test/harness/testnode"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/base/platform"
-	"weir/internal/security/testcert"
+	"weir/internal/common/base/platform"
+	"weir/internal/common/security/testcert"
 	"weir/test/harness/testnode"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/base/platform"
+	"weir/internal/common/base/platform"
 	"weir/test/harness/testnode"
 )
 

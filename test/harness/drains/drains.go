@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/drain"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/slowness"
+	"weir/internal/node/metadata/drain"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/slowness"
 	"weir/test/harness/testnode"
 )
 

@@ -14,11 +14,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/admin/client"
-	"weir/internal/base/clock"
-	"weir/internal/metadata/balance"
-	"weir/internal/network/peer/peertest"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/metadata/balance"
+	"weir/internal/node/network/peer/peertest"
+	"weir/internal/ops/admin/client"
 )
 
 const brokers = 4

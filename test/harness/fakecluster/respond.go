@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/admin/client"
-	"weir/internal/base/meaning"
-	"weir/internal/metadata/balance"
+	"weir/internal/common/base/meaning"
+	"weir/internal/node/metadata/balance"
+	"weir/internal/ops/admin/client"
 )
 
 // respond returns nil to hang up.

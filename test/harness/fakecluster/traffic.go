@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/meaning"
-	"weir/internal/measure/traffic"
+	"weir/internal/common/base/meaning"
+	"weir/internal/node/measure/traffic"
 )
 
 // Address returns that of broker 1.

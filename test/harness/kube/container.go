@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/base/escape"
+	"weir/internal/common/base/escape"
 	"weir/test/harness/testnode"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/base/clock"
+	"weir/internal/common/base/clock"
 )
 
 // backoff spares a node that is down or starting.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/base/vfs"
+	"weir/internal/common/base/vfs"
 )
 
 // Kind is a type of file system.

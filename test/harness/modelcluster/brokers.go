@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/balance"
-	"weir/internal/metadata/image"
+	"weir/internal/node/metadata/balance"
+	"weir/internal/node/metadata/image"
 )
 
 // FullSpeed is how many bytes a broker sends, receives, and copies between its disks in a second without a throttle.

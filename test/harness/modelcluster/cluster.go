@@ -20,9 +20,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
-	"weir/internal/network/peer/peertest"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/network/peer/peertest"
 )
 
 // Options describe a cluster.

@@ -8,15 +8,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/rng"
-	"weir/internal/config"
-	"weir/internal/metadata/balance"
-	"weir/internal/metadata/controller"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/quorum"
-	"weir/internal/protocol/logend"
-	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/config"
+	"weir/internal/common/protocol/logend"
+	"weir/internal/common/protocol/records"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/balance"
+	"weir/internal/node/metadata/controller"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/quorum"
 )
 
 // The settings of automatic balancing.

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/config"
-	"weir/internal/metadata/image"
+	"weir/internal/common/config"
+	"weir/internal/node/metadata/image"
 )
 
 // allOperations is the set of rights that every client has.

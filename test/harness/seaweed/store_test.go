@@ -12,9 +12,9 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"weir/internal/base/rng"
-	"weir/internal/tier/store"
-	"weir/internal/tier/store/s3"
+	"weir/internal/addon/tier/store"
+	"weir/internal/addon/tier/store/s3"
+	"weir/internal/common/base/rng"
 )
 
 func open(t *testing.T, server *Server, bucket, secret string) store.Creator {

@@ -3,7 +3,7 @@ package testnode
 import (
 	"testing"
 
-	"weir/internal/base/platform"
+	"weir/internal/common/base/platform"
 )
 
 // FreePort reserves a loopback port until the test ends. Connections are refused whenever no node listens on it.

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"weir/internal/security/testcert"
+	"weir/internal/common/security/testcert"
 )
 
 // The super users of a secured node, and the name of its listener for clients and brokers.

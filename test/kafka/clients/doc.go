@@ -16,7 +16,7 @@
 // root. TestDeadMachine and the tests named TestPrinted… give each library only what weir user settings prints.
 //
 // Brokers prompt new releases too, so `make newest-clients` fails when a library has one that is not tested here.
-// If one misbehaves after a prompt, exempt it in internal/protocol/software/quirks.go. To try a release, run:
+// If one misbehaves after a prompt, exempt it in internal/common/protocol/software/quirks.go. To try a release, run:
 //
 //	make test-resume RELEASES='-java 4.4.0 -librdkafka 2.17.0'
 //

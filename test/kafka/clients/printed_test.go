@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"weir/internal/registry/prototest"
+	"weir/internal/addon/registry/prototest"
 	"weir/test/harness/testnode"
 	"weir/test/harness/testseed"
 )

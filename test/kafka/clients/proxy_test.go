@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/config"
-	"weir/internal/tool/haproxy"
+	"weir/internal/common/config"
+	"weir/internal/ops/tool/haproxy"
 	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 	"weir/test/harness/clientlib"
 	"weir/test/harness/testnode"
 )

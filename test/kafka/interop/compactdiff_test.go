@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 )
 
 // cleanedBatch has all that compaction decides about a batch. Delete horizons differ between runs, so it has only whether one is set.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 	"weir/test/harness/testnode"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/storage"
-	"weir/internal/storage/journal"
+	"weir/internal/node/storage"
+	"weir/internal/node/storage/journal"
 	"weir/test/harness/testnode"
 )
 

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"testing"
 
-	"weir/internal/admin/client"
+	"weir/internal/ops/admin/client"
 	"weir/test/harness/testnode"
 )
 

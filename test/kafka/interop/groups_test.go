@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/base/vfs"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/base/vfs"
+	"weir/internal/node/storage/checkpoint"
 	"weir/test/harness/testnode"
 )
 

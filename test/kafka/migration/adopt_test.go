@@ -15,12 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/vfs"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/metalog"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/metalog"
 	"weir/test/harness/testnode"
 )
 

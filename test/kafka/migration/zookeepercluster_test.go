@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/security/testcert"
+	"weir/internal/common/security/testcert"
 	"weir/test/harness/testnode"
 )
 

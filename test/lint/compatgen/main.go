@@ -25,7 +25,7 @@ func main() {
 }
 
 func generate(root string) error {
-	text, err := page(filepath.Join(root, "internal", "api"))
+	text, err := page(filepath.Join(root, "internal", "node", "api"))
 	if err != nil {
 		return err
 	}

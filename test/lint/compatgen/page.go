@@ -6,13 +6,13 @@ import (
 	"reflect"
 	"strings"
 
-	"weir/internal/api"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/api"
 )
 
 const intro = `# Protocol
 
-<!-- Generated from internal/api by "go generate ./test/lint/compatgen". -->
+<!-- Generated from internal/node/api by "go generate ./test/lint/compatgen". -->
 
 These are the Kafka APIs that a Weir node serves. It serves each of them in every version that Apache Kafka 4.4.0 serves and, except for
 AlterPartition, in the older versions that Apache Kafka 4 has dropped. ApiVersions advertises this table; it includes the two

@@ -9,7 +9,7 @@ import (
 
 // The page in the repository is what the comments say now.
 func TestPageIsUpToDate(t *testing.T) {
-	want, err := page(filepath.Join("..", "..", "..", "internal", "api"))
+	want, err := page(filepath.Join("..", "..", "..", "internal", "node", "api"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -18,7 +18,7 @@ func TestPageIsUpToDate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(have) != string(want) {
-		t.Error("docs/reference/protocol.md is not what the comments in internal/api say: run go generate " +
+		t.Error("docs/reference/protocol.md is not what the comments in internal/node/api say: run go generate " +
 			"./test/lint/compatgen")
 	}
 	for _, part := range []string{"| 0 | Produce | 0–13 | broker |", "| 11 | JoinGroup | 0–9 | broker |", "- ListTransactions: look-around"} {

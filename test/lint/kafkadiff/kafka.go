@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/protocol/records/schema"
+	"weir/internal/common/protocol/records/schema"
 )
 
 // release is what Describe.java says about Apache Kafka.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/protocol/records/schema"
+	"weir/internal/common/protocol/records/schema"
 )
 
 // addRecord adds one version of a stored message, of either system, with a fact for each field.

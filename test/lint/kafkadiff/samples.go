@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/records/schema"
+	"weir/internal/common/protocol/records/schema"
 )
 
 // sample is a request or response in which every field has a value. Weir's messages come from kmsg, which has no schemas and

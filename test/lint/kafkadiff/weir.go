@@ -7,12 +7,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/api"
-	"weir/internal/config"
-	"weir/internal/metadata/format"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/records/schema"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/config"
+	"weir/internal/common/protocol/records/schema"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/api"
+	"weir/internal/node/metadata/format"
+	"weir/internal/node/metadata/image"
 )
 
 // weirFacts describes this tree in the words of Describe.java. Error codes and the fields of APIs cannot be listed in

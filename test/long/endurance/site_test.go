@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
+	"weir/internal/common/base/clock"
 	"weir/test/harness/shareload"
 	"weir/test/harness/testnode"
 	"weir/test/harness/tierload"

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"weir/internal/base/platform"
+	"weir/internal/common/base/platform"
 	"weir/test/harness/clientlib"
 	"weir/test/harness/testnode"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/admin/manifest"
+	"weir/internal/ops/admin/manifest"
 	"weir/test/harness/testnode"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/backup"
+	"weir/internal/addon/backup"
 	"weir/test/harness/testnode"
 	"weir/test/harness/testseed"
 )

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/backup"
-	"weir/internal/base/vfs"
-	"weir/internal/tier/store"
-	"weir/internal/tier/store/s3"
+	"weir/internal/addon/backup"
+	"weir/internal/addon/tier/store"
+	"weir/internal/addon/tier/store/s3"
+	"weir/internal/common/base/vfs"
 	"weir/test/harness/seaweed"
 	"weir/test/harness/testnode"
 )

@@ -22,7 +22,7 @@ func TestEveryPromiseHasATest(t *testing.T) {
 		t.Fatal(err)
 	}
 	var files []string
-	for _, dir := range []string{"test/process/cluster", "test/process/damage", "internal/replication/isr",
+	for _, dir := range []string{"test/process/cluster", "test/process/damage", "internal/node/replication/isr",
 		"test/sim"} {
 		found, err := filepath.Glob(filepath.Join(root, dir, "*_test.go"))
 		if err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/base/rng"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/sharestate"
+	"weir/internal/node/coordinator/sharestate"
 	"weir/test/harness/shareload"
 	"weir/test/harness/testnode"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/coordinator/group"
+	"weir/internal/node/coordinator/group"
 	"weir/test/harness/testnode"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/base/rng"
+	"weir/internal/common/base/rng"
 	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
-	"weir/internal/network/peer"
+	"weir/internal/common/base/clock"
+	"weir/internal/node/network/peer"
 	"weir/test/harness/testnode"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/base/rng"
+	"weir/internal/common/base/rng"
 	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )

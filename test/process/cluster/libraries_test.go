@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/admin/client"
-	"weir/internal/admin/doctor"
-	"weir/internal/protocol/software"
+	"weir/internal/common/protocol/software"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/admin/doctor"
 	"weir/test/harness/testnode"
 )
 

@@ -25,7 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )

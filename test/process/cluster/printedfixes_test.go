@@ -11,13 +11,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/admin/client"
-	"weir/internal/admin/load"
-	"weir/internal/base/clock"
-	"weir/internal/base/loggers"
-	"weir/internal/base/vfs"
-	"weir/internal/broker"
-	"weir/internal/config"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/loggers"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/config"
+	"weir/internal/node/broker"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/admin/load"
 	"weir/test/harness/advice"
 	"weir/test/harness/testnode"
 )

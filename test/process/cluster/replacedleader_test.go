@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"github.com/xdg-go/scram"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/zookeeper"
-	"weir/internal/zookeeper/zktest"
+	"weir/internal/addon/zookeeper"
+	"weir/internal/addon/zookeeper/zktest"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

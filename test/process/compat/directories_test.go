@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/storage/journal"
+	"weir/internal/node/storage/journal"
 	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )

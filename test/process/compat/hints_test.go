@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/base/vfs"
+	"weir/internal/common/base/vfs"
 )
 
 // earlierBoot replaces the boot id and inode in a fixture's hint files.

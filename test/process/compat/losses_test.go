@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/protocol/uuid"
 )
 
 const firstSegment = "00000000000000000000.log"

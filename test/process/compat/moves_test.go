@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/meaning"
+	"weir/internal/common/base/meaning"
 	"weir/test/harness/testnode"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/admin/client"
-	"weir/internal/admin/load"
-	"weir/internal/measure/traffic"
+	"weir/internal/node/measure/traffic"
+	"weir/internal/ops/admin/client"
+	"weir/internal/ops/admin/load"
 )
 
 // writeTopicUses leaves a topic with a writer and a reader, and one that nobody has used.

@@ -3,10 +3,10 @@ package cutover
 import (
 	"testing"
 
-	"weir/internal/admin"
-	"weir/internal/admin/client"
-	"weir/internal/metadata/mirror"
-	"weir/internal/mirror/cutover"
+	"weir/internal/addon/mirror/cutover"
+	"weir/internal/node/metadata/mirror"
+	"weir/internal/ops/admin"
+	"weir/internal/ops/admin/client"
 	"weir/test/harness/testnode"
 )
 

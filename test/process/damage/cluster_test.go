@@ -15,15 +15,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
-	"weir/internal/base/loggers"
-	"weir/internal/base/rng"
-	"weir/internal/base/vfs"
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/broker"
-	"weir/internal/config"
-	"weir/internal/metadata/format"
-	"weir/internal/network/peer"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/loggers"
+	"weir/internal/common/base/rng"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/base/vfs/memfs"
+	"weir/internal/common/config"
+	"weir/internal/node/broker"
+	"weir/internal/node/metadata/format"
+	"weir/internal/node/network/peer"
 	"weir/test/harness/testnode"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

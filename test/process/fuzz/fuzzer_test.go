@@ -21,8 +21,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/wire"
 	"weir/test/harness/testnode"
 	"weir/test/harness/testseed"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/wire"
+	"weir/internal/common/protocol/wire"
 	"weir/test/harness/testnode"
 )
 

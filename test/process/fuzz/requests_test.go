@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 )
 
 // refine sets the fields whose plausible values depend on other fields.

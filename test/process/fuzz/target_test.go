@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/wire"
+	"weir/internal/common/protocol/wire"
 	"weir/test/harness/testnode"
 )
 

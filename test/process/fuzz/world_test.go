@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/quorum"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/protocol/wire"
+	"weir/internal/node/metadata/quorum"
 	"weir/test/harness/testnode"
 )
 

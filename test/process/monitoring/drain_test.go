@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"weir/internal/metadata/drain"
-	"weir/internal/metadata/image"
+	"weir/internal/node/metadata/drain"
+	"weir/internal/node/metadata/image"
 	"weir/test/harness/testnode"
 )
 

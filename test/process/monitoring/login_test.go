@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/security/testcert"
+	"weir/internal/common/security/testcert"
 	"weir/test/harness/testnode"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/console/pagetest"
-	"weir/internal/console/topics"
+	"weir/internal/ops/console/pagetest"
+	"weir/internal/ops/console/topics"
 	"weir/test/harness/testnode"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/wire"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/wire"
 	"weir/test/harness/testnode"
 )
 

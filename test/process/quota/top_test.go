@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	adminclient "weir/internal/admin/client"
-	adminload "weir/internal/admin/load"
+	adminclient "weir/internal/ops/admin/client"
+	adminload "weir/internal/ops/admin/load"
 	"weir/test/harness/testnode"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"weir/internal/metadata/policy"
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/policy"
 	"weir/test/harness/testnode"
 )
 

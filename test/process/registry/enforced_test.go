@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"weir/internal/config"
+	"weir/internal/common/config"
 	"weir/test/harness/testnode"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"weir/internal/config"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/config"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"weir/internal/backup"
-	"weir/internal/base/clock"
-	"weir/internal/base/vfs"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/uuid"
-	"weir/internal/tier/store"
+	"weir/internal/addon/backup"
+	"weir/internal/addon/tier/store"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/uuid"
 	"weir/test/harness/testnode"
 )
 

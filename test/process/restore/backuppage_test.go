@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/backup"
+	"weir/internal/addon/backup"
 	"weir/test/harness/testnode"
 )
 

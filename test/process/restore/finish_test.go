@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/backup"
-	"weir/internal/metadata/hold"
-	"weir/internal/protocol/uuid"
+	"weir/internal/addon/backup"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/hold"
 	"weir/test/harness/advice"
 	"weir/test/harness/testnode"
 )

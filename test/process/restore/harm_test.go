@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/backup"
-	"weir/internal/protocol/batch"
+	"weir/internal/addon/backup"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

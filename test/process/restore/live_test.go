@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"weir/internal/backup"
-	"weir/internal/protocol/batch"
+	"weir/internal/addon/backup"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/testnode"
 )
 

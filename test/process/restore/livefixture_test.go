@@ -16,12 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/backup"
-	"weir/internal/base/clock"
-	"weir/internal/base/vfs"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/uuid"
-	"weir/internal/tier/store"
+	"weir/internal/addon/backup"
+	"weir/internal/addon/tier/store"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/uuid"
 	"weir/test/harness/testnode"
 )
 

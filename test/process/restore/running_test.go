@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/backup"
+	"weir/internal/addon/backup"
 	"weir/test/harness/testnode"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/backup"
+	"weir/internal/addon/backup"
 	"weir/test/harness/testnode"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"weir/internal/security/testcert"
+	"weir/internal/common/security/testcert"
 	"weir/test/harness/clientlib"
 	"weir/test/harness/testkdc"
 	"weir/test/harness/testnode"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/config"
-	"weir/internal/security/testcert"
+	"weir/internal/common/config"
+	"weir/internal/common/security/testcert"
 	"weir/test/harness/testnode"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/protocol/uuid"
 	"weir/test/harness/testnode"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/protocol/uuid"
 	"weir/test/harness/testnode"
 )
 

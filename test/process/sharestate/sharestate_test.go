@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/uuid"
+	"weir/internal/common/protocol/uuid"
 	"weir/test/harness/testnode"
 )
 

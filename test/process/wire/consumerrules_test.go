@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// consumerRuleCases check the less common rules of internal/coordinator/group/consumer.
+// consumerRuleCases check the less common rules of internal/node/coordinator/group/consumer.
 func consumerRuleCases() []testCase {
 	const unassigned = "Apache Kafka leaves partitions without a consumer"
 	return []testCase{

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator"
-	"weir/internal/coordinator/group/consumer"
-	"weir/internal/protocol/records"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/coordinator"
+	"weir/internal/node/coordinator/group/consumer"
 )
 
 // consumerCases are those of consumer groups of KIP-848.

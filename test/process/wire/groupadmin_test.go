@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/group/consumer"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/coordinator/group/consumer"
 )
 
 func groupAdminCases() []testCase {

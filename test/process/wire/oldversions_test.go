@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 )
 
 const notServed = "Apache Kafka 4.x does not serve these versions; the expectation is what Kafka 3.x documents"

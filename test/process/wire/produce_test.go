@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 )
 
 func produceCases() []testCase {

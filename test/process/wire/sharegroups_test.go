@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/group/share"
-	"weir/internal/coordinator/groups"
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/coordinator/group/share"
+	"weir/internal/node/coordinator/groupruntime"
 )
 
 // shareGroupCases are those of the members and offsets of share groups (KIP-932).
@@ -154,7 +154,7 @@ func (s *session) deleteSharedTopic(group, topic string) {
 
 func (s *session) readShareRecordTypes(group string) []int {
 	s.Helper()
-	res := s.ask(fetch(0, 0, part{topic: groups.OffsetsTopic, n: s.partitionOf(group)}), 12).(*kmsg.FetchResponse)
+	res := s.ask(fetch(0, 0, part{topic: groupruntime.OffsetsTopic, n: s.partitionOf(group)}), 12).(*kmsg.FetchResponse)
 	id := append(binary.BigEndian.AppendUint16(nil, uint16(len(group))), group...)
 	var types []int
 	for raw := res.Topics[0].Partitions[0].RecordBatches; len(raw) > 0; {

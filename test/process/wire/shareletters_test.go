@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 )
 
 // shareDeadLetters records what a dead-letter queue gets of an accept, a gap, a reject and an exhausted record (KIP-1191).

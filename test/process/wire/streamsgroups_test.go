@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/group"
-	"weir/internal/coordinator/groups"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
+	"weir/internal/node/coordinator/group"
+	"weir/internal/node/coordinator/groupruntime"
 )
 
 // streamsGroupCases are those of streams groups (KIP-1071). They avoid choices that the two assignors make differently.
@@ -124,7 +124,7 @@ func (s *session) streamsDescribed(what string, groups ...string) {
 // streamsRecords notes a group's records, except its offsets.
 func (s *session) streamsRecords(id string) {
 	s.Helper()
-	res := s.ask(fetch(0, 1, part{topic: groups.OffsetsTopic, n: s.partitionOf(id)}), 12).(*kmsg.FetchResponse)
+	res := s.ask(fetch(0, 1, part{topic: groupruntime.OffsetsTopic, n: s.partitionOf(id)}), 12).(*kmsg.FetchResponse)
 	check := func(err error) {
 		if err != nil {
 			s.Fatal(err)

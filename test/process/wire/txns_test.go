@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
 )
 
 func txnCases() []testCase {

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/uuid"
-	"weir/internal/zookeeper"
-	"weir/internal/zookeeper/jute"
-	"weir/internal/zookeeper/zktest"
+	"weir/internal/addon/zookeeper"
+	"weir/internal/addon/zookeeper/jute"
+	"weir/internal/addon/zookeeper/zktest"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/uuid"
 )
 
 // These tests cause what weir adopt reports, and do what the report says.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"weir/internal/zookeeper/discover"
+	"weir/internal/addon/zookeeper/discover"
 	"weir/test/harness/testnode"
 )
 

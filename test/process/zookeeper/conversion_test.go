@@ -9,13 +9,13 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/base/vfs"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
-	"weir/internal/tool/adopt"
-	"weir/internal/zookeeper/convert"
+	"weir/internal/addon/zookeeper/convert"
+	"weir/internal/common/base/vfs"
+	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/records"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
+	"weir/internal/ops/tool/adopt"
 	"weir/test/harness/testnode"
 )
 

@@ -5,13 +5,13 @@ import (
 	"net"
 	"testing"
 
-	"weir/internal/base/clock"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/uuid"
-	zkserver "weir/internal/zookeeper"
-	"weir/internal/zookeeper/discover"
-	"weir/internal/zookeeper/view"
-	"weir/internal/zookeeper/znodes"
+	zkserver "weir/internal/addon/zookeeper"
+	"weir/internal/addon/zookeeper/discover"
+	"weir/internal/addon/zookeeper/view"
+	"weir/internal/addon/zookeeper/znodes"
+	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/metadata/image"
 )
 
 // A broker that starts a new cluster may turn unclean elections on.

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 )
 
 const megabyte = 1_000_000

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/base/clock"
+	"weir/internal/common/base/clock"
 	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/config"
-	"weir/internal/security/testcert"
+	"weir/internal/common/config"
+	"weir/internal/common/security/testcert"
 	"weir/test/harness/loopfs"
 	"weir/test/harness/testnode"
 )

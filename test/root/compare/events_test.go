@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/drain"
+	"weir/internal/node/metadata/drain"
 	"weir/test/harness/clientlib"
 	"weir/test/harness/drains"
 	"weir/test/harness/load"

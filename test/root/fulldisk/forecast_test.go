@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/meaning"
-	"weir/internal/measure/capacity"
+	"weir/internal/common/base/meaning"
+	"weir/internal/node/measure/capacity"
 	"weir/test/harness/loopfs"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"weir/internal/security/testcert"
+	"weir/internal/common/security/testcert"
 	"weir/test/harness/released"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"weir/internal/security/testcert"
+	"weir/internal/common/security/testcert"
 )
 
 // restoreLostRelease backs up a secured release to a volume. It brings back a topic, and then restores everything

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weir/internal/security/testcert"
+	"weir/internal/common/security/testcert"
 	"weir/test/harness/released"
 )
 

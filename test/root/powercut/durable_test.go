@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/protocol/batch"
+	"weir/internal/common/protocol/batch"
 	"weir/test/harness/loopfs"
 	"weir/test/harness/released"
 	"weir/test/harness/testnode"

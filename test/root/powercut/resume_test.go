@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/storage"
+	"weir/internal/node/storage"
 	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )

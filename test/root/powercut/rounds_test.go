@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/storage/journal"
+	"weir/internal/node/storage/journal"
 	"weir/test/harness/load"
 	"weir/test/harness/loopfs"
 	"weir/test/harness/testnode"

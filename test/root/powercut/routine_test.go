@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/base/vfs"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/common/base/vfs"
+	"weir/internal/node/storage/checkpoint"
 	"weir/test/harness/testnode"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/base/vfs"
-	"weir/internal/storage/journal"
+	"weir/internal/common/base/vfs"
+	"weir/internal/node/storage/journal"
 	"weir/test/harness/loopfs"
 	"weir/test/harness/released"
 	"weir/test/harness/testnode"

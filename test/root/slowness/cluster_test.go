@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/metadata/drain"
+	"weir/internal/node/metadata/drain"
 	"weir/test/harness/drains"
 	"weir/test/harness/load"
 	"weir/test/harness/testnode"

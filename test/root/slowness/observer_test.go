@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/metadata/slowness"
+	"weir/internal/node/metadata/slowness"
 	"weir/test/harness/drains"
 )
 

@@ -43,7 +43,7 @@ ssl.keystore.key: ${dir:/run/weir/tls:tls.key}
 ssl.keystore.certificate.chain: ${dir:/run/weir/tls:tls.crt}
 {{- end -}}
 
-{{/* The settings that `config` may replace, as YAML. The node fills in ${pod:…}; see internal/container/pod.go. */}}
+{{/* The settings that `config` may replace, as YAML. The node fills in ${pod:…}; see internal/ops/container/pod.go. */}}
 {{- define "weir.defaultSettings" -}}
 {{- include "weir.listeners" . }}
 log.dirs: /var/lib/kafka/data/log

@@ -1,5 +1,5 @@
 {{- include "weir.sortValues" . -}}
-{{- /* The Jobs that check an upgrade or a rollback, and then replace the pods. See go doc ./internal/tool/helmhook. */}}
+{{- /* The Jobs that check an upgrade or a rollback, and then replace the pods. See go doc ./internal/ops/tool/helmhook. */}}
 
 {{- /* A Job's account, with the rules that both Jobs need. The caller may append more. */}}
 {{- define "weir.hookAccess" -}}

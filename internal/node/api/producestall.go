@@ -1,0 +1,60 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/software"
+	"weir/internal/node/replication/partition"
+)
+
+// A leader that has lost both a follower and the controller can commit nothing. If it went on appending, each retry of
+// a producer without idempotence would add a copy, and the end of the outage would commit them all.
+
+// stallPoll is how often a held write looks whether the stall has ended.
+const stallPoll = 100 * time.Millisecond
+
+const textCannotCommit = "This attempt was not stored, because the leader reaches neither the controller " +
+	"nor all in-sync replicas."
+
+func (c CutOff) cannotCommit(r *partition.Replica) bool {
+	return c.LacksController != nil && c.LacksController() && r.IsStalled()
+}
+
+// awaitEndOfStall holds a write while its leader cannot commit, and reports whether it may then be appended. The wait
+// holds the connection, so a stall that ends in time reorders nothing. A quick refusal would use up the retries of some
+// clients, and others ask another broker for metadata only after a timeout.
+func (s *produceState) awaitEndOfStall(ctx context.Context, r *partition.Replica) bool {
+	if s.conn.Quirks().Has(software.AsksAnyBroker) {
+		return false
+	}
+	c := s.handler.Clock
+	if s.stallEnd.IsZero() {
+		s.stallEnd = c.Now().Add(produceTimeout(s.req))
+	}
+	s.notifyWatchers() // the request's earlier partitions need not wait
+	for ctx.Err() == nil && c.Now().Before(s.stallEnd) {
+		if !s.handler.CutOff.cannotCommit(r) {
+			return true
+		}
+		clock.Sleep(ctx, c, stallPoll)
+	}
+	return false
+}
+
+func (s *produceState) refuseStalled(w *partitionWrite) {
+	w.replica.Stats().FailedProduce.Add(1)
+	s.fail(w.row, kerr.NotLeaderForPartition)
+	w.row.ErrorMessage = new(textCannotCommit)
+}
+
+// endQueuedWaits follows a write that has timed out. The connection's later writes would each wait as long again.
+// They go on waiting if their retries could be stored twice.
+func (s *produceState) endQueuedWaits(w commitWait) {
+	if w.isIdempotent && s.handler.CutOff.cannotCommit(w.replica) && s.conn.Quirks().Has(software.AsksAnyBroker) {
+		w.replica.FailWaitsOf(s.conn, kerr.RequestTimedOut)
+	}
+}

@@ -1,0 +1,217 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+
+	"weir/internal/common/protocol/batch"
+	"weir/internal/node/storage/producer"
+)
+
+// Append adds whole batches at the end.
+//
+// On a leader (a.Assign) b holds validated v2 batches; base offset and leader
+// epoch are patched into b. On a follower b is what the leader sent: a cut last
+// batch is left out, CRCs are checked, and batches of a leader epoch above
+// a.LeaderEpoch end the append (the leader has been replaced meanwhile). The
+// caller owns b again when Append returns.
+//
+// When flush.messages asks for it, Append returns after an fsync, which
+// appends that wait at the same time share; but see DeferSync.
+//
+// Errors: the refusals of package producer, *UnexpectedOffsetError,
+// *BadBatchError, *TooLargeError: refused. *DiskError with ErrNoSpace: refused
+// for want of room, the log is as before. *DiskError otherwise: see Transient
+// and DiskFailed.
+func (l *Log) Append(b []byte, a Append) (Appended, error) {
+	if err := l.syncTruncation(); err != nil {
+		return Appended{}, err
+	}
+	l.mu.Lock()
+	r, err := l.appendLocked(b, a)
+	l.mu.Unlock()
+	if err != nil {
+		leader, _ := l.epochs.History().Last()
+		original, err := l.producers.findRetried(err, leader.StartOffset)
+		if err != nil {
+			return Appended{}, err
+		}
+		r = duplicateOf(*original, l.LogStart())
+	}
+	// A duplicate too: its original may still wait for the fsync.
+	switch end, interval := r.LastOffset+1, l.cfg.Load().FlushMessages; {
+	case interval == 1 && a.DeferSync:
+	case interval == 1:
+		return r, l.syncUpTo(end)
+	case end-l.flusher.recovery.Load() >= interval:
+		return r, l.flusher.flush(end, wholeLog)
+	}
+	return r, nil
+}
+
+// incoming is what the scan of an append's bytes found.
+type incoming struct {
+	bytes       []byte // whole batches to write
+	first, last int64
+	maxTs       int64
+	appendMs    int64 // LogAppendTime of the first batch, else -1
+}
+
+func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
+	v := &l.draft
+	if v.gone != nil {
+		return Appended{}, v.gone
+	}
+	in, err := l.scan(b, a, v.logEnd)
+	if err != nil {
+		return Appended{}, err
+	}
+	out := Appended{FirstOffset: in.first, LastOffset: in.last, MaxTimestamp: in.maxTs, LogAppendTimeMs: in.appendMs, LogStart: v.logStart}
+	if len(in.bytes) == 0 {
+		out.FirstOffset, out.LastOffset = v.logEnd, v.logEnd-1
+		return out, nil
+	}
+	cfg := l.cfg.Load()
+	if a.Assign && len(in.bytes) > int(cfg.SegmentBytes) { // a copy must take what was stored under a larger limit
+		return Appended{}, &TooLargeError{Name: l.name, Size: len(in.bytes), Limit: int(cfg.SegmentBytes)}
+	}
+	original, duplicate, err := l.producers.state.Check(in.bytes, producer.Writer{
+		Origin: a.Origin, Guard: a.Guard, Unverified: a.Unverified, TxnVersion: a.TxnVersion, AfterGap: a.AfterGap,
+	})
+	if err != nil {
+		return Appended{}, fmt.Errorf("partition %s: %w", l.name, l.explainGap(err, in.bytes, a))
+	}
+	if duplicate {
+		return duplicateOf(original, v.logStart), nil
+	}
+	if a.Refusal != nil {
+		return Appended{}, a.Refusal
+	}
+	if err := l.admitRecords(in.bytes); err != nil {
+		return Appended{}, err
+	}
+	// This comes second, so that a disk that is full all the same is still handed over.
+	if err := l.admitGrowth(in.bytes, a); err != nil {
+		return Appended{}, err
+	}
+	if err := l.maybeRollLocked(&in); err != nil {
+		return Appended{}, err
+	}
+	if err := l.rollWithSourceLocked(a.Arrival); err != nil {
+		return Appended{}, err
+	}
+	if err := l.writeLocked(&in, a); err != nil {
+		return Appended{}, err
+	}
+	l.backdateLocked(a.Arrival)
+	l.retention.noteAppend(in.first, a.Assign)
+	return out, nil
+}
+
+// scan checks the batches, patches offsets and epochs on a leader, and leaves
+// out what a follower must not take.
+func (l *Log) scan(b []byte, a Append, logEnd int64) (incoming, error) {
+	in := incoming{maxTs: batch.NoTimestamp, appendMs: batch.NoTimestamp}
+	next := logEnd
+	for rest := b; len(rest) > 0; {
+		e, after, err := batch.NextEntry(rest)
+		if errors.Is(err, batch.ErrShort) && !a.Assign {
+			break
+		}
+		if err != nil {
+			return in, &BadBatchError{l.name, err}
+		}
+		first, stop, err := l.admit(e, a, next)
+		if err != nil {
+			return in, err
+		}
+		if stop {
+			break
+		}
+		if len(in.bytes) == 0 {
+			in.first = first
+			if e.TimestampType() == batch.LogAppendTime {
+				in.appendMs = e.MaxTimestamp()
+			}
+		}
+		if in.last = e.LastOffset(); in.last-in.first > batch.MaxSpan { // a leader sends from one segment
+			return in, &BadBatchError{l.name, fmt.Errorf("offsets %d to %d do not fit into one segment", in.first, in.last)}
+		}
+		in.maxTs = max(in.maxTs, e.MaxTimestamp())
+		next = in.last + 1
+		rest = after
+		in.bytes = b[:len(b)-len(rest)]
+	}
+	return in, nil
+}
+
+// admit prepares one batch and returns its first offset; stop leaves it and
+// all that follow out.
+func (l *Log) admit(e batch.Entry, a Append, next int64) (first int64, stop bool, err error) {
+	v2, ok := e.Batch()
+	if a.Assign {
+		if !ok {
+			return 0, false, &BadBatchError{l.name, fmt.Errorf("magic %d in an append of a leader", e.Magic())}
+		}
+		v2.SetBaseOffset(next)
+		v2.SetLeaderEpoch(a.LeaderEpoch)
+		return next, false, nil
+	}
+	if e.LeaderEpoch() > a.LeaderEpoch {
+		return 0, true, nil
+	}
+	first = e.LastOffset() // of a message set v0/v1 the first offset stands inside
+	if ok {
+		first = v2.BaseOffset()
+	}
+	if first < next || e.LastOffset() < first {
+		return 0, false, &UnexpectedOffsetError{Name: l.name, First: first, Last: e.LastOffset(), Expected: next}
+	}
+	if !e.CheckCRC() {
+		return 0, false, &BadBatchError{l.name, &batch.CorruptError{Offset: first, Reason: "stored CRC does not match the bytes"}}
+	}
+	return first, false, nil
+}
+
+// writeLocked is the one write, and what follows from it.
+func (l *Log) writeLocked(in *incoming, a Append) error {
+	v := &l.draft
+	seg := v.active()
+	if err := l.appendToSegmentLocked(seg, in, a); err != nil {
+		return l.diskLocked("append", err)
+	}
+	if err := l.producers.applyLocked(in.bytes, seg); err != nil {
+		return l.undoAppendLocked(in, err)
+	}
+	if v.activeEnd == 0 {
+		l.noteBoundaryLocked(in.bytes)
+	}
+	l.epochs.noteBatches(in.bytes, v.logEnd)
+	l.noteMarkers(in.bytes, in.last+1)
+	l.keepLocked(in.bytes)
+	v.logEnd = in.last + 1
+	v.activeEnd = seg.Size()
+	v.written += int64(len(in.bytes))
+	l.publishLocked()
+	return nil
+}
+
+// undoAppendLocked takes batches back that are written but whose transaction
+// index entry failed, so that the log is as before. When that fails too, the
+// log is unusable until it is opened again.
+func (l *Log) undoAppendLocked(in *incoming, cause error) error {
+	defer l.beginCritical()()
+	v := &l.draft
+	_, err := v.active().TruncateTo(in.first)
+	if err == nil { // a replay of the journal would not overwrite the batches
+		err = v.active().FlushRecords()
+	}
+	if err == nil {
+		err = l.producers.restoreLocked(v.segments, v.logStart, in.last+1, v.logEnd)
+	}
+	if err != nil {
+		return l.failLocked("append", errors.Join(cause, err))
+	}
+	l.publishLocked()
+	return l.diskLocked("append", cause)
+}
