@@ -94,12 +94,13 @@ test-seeds:
 # Beyond its limit on renames, git shows moved files as new, and the linter would check old code.
 FOLLOW_RENAMES := n=$${GIT_CONFIG_COUNT:-0}; env GIT_CONFIG_COUNT=$$((n + 1)) GIT_CONFIG_KEY_$$n=diff.renameLimit GIT_CONFIG_VALUE_$$n=0
 
+# The linters judge the lines that have changed since the commit at which each began to apply.
 lint: ## check the formatting, and run go vet and golangci-lint
 	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal weirtest test bench packaging) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
 	$(GO) vet -tags $(TAGS) ./...
 	@command -v $(GOLANGCI_LINT) >/dev/null || { echo "install golangci-lint $$(sed -n 's/^lint_version=//p' .ci/run)"; exit 1; }
 	@test "$$(git rev-parse --is-shallow-repository)" = false || { echo 'lint needs the whole history: git fetch --unshallow'; exit 1; }
-	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS) --new-from-rev "$$(git log --format=%H -- internal/common/base | tail -1)" ./...
+	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS) --new-from-rev c9d7cba6 ./...
 	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS),faults --enable-only lll --new-from-rev c8268af1 ./...
 
 # Every package that starts goroutines, under the race detector; needs a C compiler.
