@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/registry/checker"
 	"weir/internal/common/config"
 	"weir/internal/common/protocol/wire"
+	"weir/internal/node/api/recordcheck"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/policy"
 )
@@ -32,8 +32,8 @@ type AlterConfigs struct {
 	Leader  func() int32 // the active controller; may be nil
 	// ValidateSecurity checks dynamic values, this broker's or the defaults, against its secured listeners; it may be nil.
 	ValidateSecurity func(values map[string]string, perBroker bool) error
-	// Schemas is nil on controller listeners.
-	Schemas *checker.Checker
+	// Checker is nil on controller listeners.
+	Checker recordcheck.Checker
 	// OnController is set on controller listeners.
 	OnController bool
 }

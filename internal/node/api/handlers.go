@@ -7,13 +7,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/registry/checker"
 	"weir/internal/addon/telemetry"
 	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/loggers"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/api/adminlog"
+	"weir/internal/node/api/recordcheck"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/network/accesslog"
 	"weir/internal/node/quota/clients"
@@ -56,8 +56,8 @@ type Node struct {
 	ValidateSecurity func(values map[string]string, perBroker bool) error
 	// IsRegistryEmpty is nil without a schema registry; see DeleteTopics.
 	IsRegistryEmpty func(context.Context) (bool, error)
-	// Schemas, see Produce.
-	Schemas *checker.Checker
+	// Checker, see Produce.
+	Checker recordcheck.Checker
 	// Voters, see DescribeConfigs.
 	Voters func() []int32
 	// NodeUsers, see AlterUserScramCredentials.
@@ -118,7 +118,7 @@ func (n *Node) BrokerTable() *Table {
 		versions,
 		&Produce{
 			Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, Doubted: n.Doubted, Moving: n.Moving,
-			Waits: n.Waits, Prompts: prompts, CutOff: n.CutOff, Configs: n.Configs, Schemas: n.Schemas,
+			Waits: n.Waits, Prompts: prompts, CutOff: n.CutOff, Configs: n.Configs, Checker: n.Checker,
 			Verification: Verification{Txns: n.Txns, Configs: n.Configs, Backoff: n.TxnBackoff, BackoffMax: n.TxnBackoffMax, Clock: n.Clock},
 		},
 		&Fetch{
@@ -153,7 +153,7 @@ func (n *Node) BrokerTable() *Table {
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
 		handlers = append(handlers, &AlterConfigs{
 			Forward: *n.forwardChange(k, n.Controller), NodeID: n.NodeID, Configs: n.Configs, Cores: n.Cores, Loggers: n.Loggers,
-			ValidateSecurity: n.ValidateSecurity, Leader: n.Leader, Schemas: n.Schemas,
+			ValidateSecurity: n.ValidateSecurity, Leader: n.Leader, Checker: n.Checker,
 		})
 	}
 	handlers = append(handlers, n.groups()...)
@@ -216,7 +216,7 @@ func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
 // administration is what both kinds of listener serve, of the given controller.
 func (n *Node) administration(c Controller) []Handler {
 	handlers := []Handler{&Forward{API: kmsg.ListPartitionReassignments, Clock: n.Clock, Controller: c}, n.newDeleteTopics(c)}
-	handlers = append(handlers, &createTopics{*n.forwardChange(kmsg.CreateTopics, c), n.Schemas})
+	handlers = append(handlers, &createTopics{*n.forwardChange(kmsg.CreateTopics, c), n.Checker})
 	for _, k := range []kmsg.Key{
 		kmsg.CreatePartitions, kmsg.UpdateFeatures, kmsg.ElectLeaders,
 		kmsg.AlterPartitionAssignments, kmsg.UnregisterBroker, kmsg.UnregisterController, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter,

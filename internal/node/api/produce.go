@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/registry/checker"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/protocol/wire"
+	"weir/internal/node/api/recordcheck"
 	"weir/internal/node/coordinator/txnruntime"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/network"
@@ -46,8 +46,8 @@ type Produce struct {
 	Configs Configs
 	// Waits confirms that this broker still leads. With nil, nothing is confirmed.
 	Waits *ControllerWaits
-	// Schemas checks the records of the topics that require their schemas. Only those need it.
-	Schemas *checker.Checker
+	// Checker checks the records of the topics that have a config.Requirement. Only those need it.
+	Checker recordcheck.Checker
 
 	refusals     refusedBatches
 	disconnected recentIDs // see checkCutOff
@@ -69,7 +69,7 @@ type produceState struct {
 	req      *kmsg.ProduceRequest
 	verified map[*kmsg.ProduceRequestTopicPartition]*verified // the transactional batches, unless isUnverified
 
-	registry     confirmedRegistry
+	check        confirmedCheck
 	isUnverified bool      // a setting waives the verification of transactions
 	isAbandoned  bool      // the request has ended while a batch waited for its check
 	stallEnd     time.Time // see awaitEndOfStall
@@ -79,7 +79,7 @@ type produceState struct {
 	res kmsg.ProduceResponse
 	// rows backs the partitions of all of res.Topics. It never outgrows its capacity, so pointers to rows stay valid.
 	rows    []kmsg.ProduceResponseTopicPartition
-	failed  bool               // some row has an error other than a wrong schema
+	failed  bool               // some row has an error other than the Checker's refusal
 	leaders map[int32]struct{} // the brokers that error rows name
 
 	// appended lists the replicas that have taken a batch. It is constant once appendAll has called NotifyAfterBurst,
@@ -150,12 +150,12 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	if len(s.sequenceErrors) > 0 {
 		s.confirmSequenceErrors(ctx)
 	}
-	s.call, s.req, s.verified, s.registry = nil, nil, nil, confirmedRegistry{}
+	s.call, s.req, s.verified, s.check = nil, nil, nil, confirmedCheck{}
 
 	switch {
 	case s.acks == partition.AcksNone && s.failed:
 		// No response can carry the error. A closed connection makes the client refresh its metadata, as with Kafka.
-		// That would not cure a wrong schema, and would lose all the valid requests that follow.
+		// That would not cure a wrong record, and would lose all the valid requests that follow.
 		return wire.Fail{Err: errors.New("produce with acks=0 failed: " + s.describeFirstError())}
 	case s.acks == partition.AcksNone:
 		return wire.NoAnswer{}

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/registry/require"
 	"weir/internal/common/base/limit"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/common/protocol/wire"
@@ -91,7 +90,7 @@ func includesLogStart(err error) bool {
 
 // fail puts an error into a row. The offsets of an append that has happened stay, since the records are in the log.
 func (s *produceState) fail(row *kmsg.ProduceResponseTopicPartition, err error) {
-	if _, isOffence := errors.AsType[*require.RefusedError](err); !isOffence {
+	if _, isOffence := errors.AsType[*batch.RefusedError](err); !isOffence {
 		s.failed = true
 	}
 	row.ErrorCode = code(err)
@@ -100,7 +99,7 @@ func (s *produceState) fail(row *kmsg.ProduceResponseTopicPartition, err error) 
 		// THROTTLING_QUOTA_EXCEEDED.
 		row.ErrorCode, row.ErrorMessage = kerr.NotEnoughReplicas.Code, new(err.Error())
 	}
-	if kindOfMirror(err) != nil || errors.Is(err, errRetryInOrder) || errors.Is(err, errRegistryUnavailable) {
+	if kindOfMirror(err) != nil || errors.Is(err, errRetryInOrder) || errors.Is(err, errCheckUnavailable) {
 		row.ErrorMessage = new(err.Error())
 	}
 	if growth, ok := errors.AsType[*storage.GrowthError](err); ok {

@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/registry/checker"
 	"weir/internal/common/config"
 	"weir/internal/common/protocol/wire"
 	"weir/internal/common/security/acl"
+	"weir/internal/node/api/recordcheck"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/policy"
 )
@@ -18,18 +18,18 @@ import (
 // checkVerifiable refuses settings with which a topic begins to enforce the bytes of schemas that cannot be checked.
 // The controller cannot decide this, because only brokers read the schemas.
 func checkVerifiable(
-	ctx context.Context, schemas *checker.Checker, img *image.Image, topic string, settings map[string]string,
+	ctx context.Context, checker recordcheck.Checker, img *image.Image, topic string, settings map[string]string,
 ) error {
 	next := config.ReadRequirement(topic, settings)
-	if schemas == nil || !next.Enforces() || !next.Full || !policy.HasSchemas(img) {
+	if checker == nil || !next.Enforces() || !next.Full || !policy.HasSchemas(img) {
 		return nil
 	}
 	if next == config.ReadRequirement(topic, img.Configs(image.ResourceTopic, topic)) {
 		return nil
 	}
-	err := schemas.CheckVerifiable(ctx, checker.NewRule(topic, next))
+	err := checker.CheckVerifiable(ctx, topic, next)
 	switch {
-	case errors.Is(err, checker.ErrUnverifiable):
+	case errors.Is(err, recordcheck.ErrUnverifiable):
 		return refuse(kerr.InvalidConfig, err.Error())
 	case err != nil:
 		return refuse(kerr.RequestTimedOut, err.Error())
@@ -45,13 +45,13 @@ func (h *AlterConfigs) checkRequirement(ctx context.Context, c *Call, r configRe
 	}
 	img := h.Images.Image()
 	settings, _ := edit(img.Configs(image.ResourceTopic, r.name)) // nil after an error
-	return checkVerifiable(ctx, h.Schemas, img, r.name, settings)
+	return checkVerifiable(ctx, h.Checker, img, r.name, settings)
 }
 
 // createTopics serves CreateTopics. It forwards the topics whose requirements can be checked.
 type createTopics struct {
 	Forward
-	schemas *checker.Checker // nil on a controller
+	checker recordcheck.Checker // nil on a controller
 }
 
 // Handle implements Handler.
@@ -100,5 +100,5 @@ func (h *createTopics) check(ctx context.Context, c *Call, t kmsg.CreateTopicsRe
 	if exists || !mayCreate {
 		return nil
 	}
-	return checkVerifiable(ctx, h.schemas, img, t.Topic, settings)
+	return checkVerifiable(ctx, h.checker, img, t.Topic, settings)
 }

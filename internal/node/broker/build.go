@@ -181,7 +181,7 @@ func (b *Broker) openNetwork() error {
 	node.ShareState, node.Delivery = b.shareState, b.delivery
 	node.Remote, node.Reports, node.FindReserved = b.tiering.reader, b.reports(), b.mirroring.links.FindReserved
 	node.Gone, node.Doubted, node.Throttle = served.Gone, served.Doubted, b.replicas.LeaderThrottle()
-	node.Waits, node.Schemas = b.waits, b.schemaChecker
+	node.Waits, node.Checker = b.waits, b.schemaChecker
 	node.Ping, node.CheckMemory = b.pinger.Ping, b.checkMemory
 	node.CutOff = api.CutOff{
 		NodeID: n.NodeID, PossibleSuccessors: b.cutOff.PossibleSuccessors,

@@ -42,7 +42,7 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Checker is safe for concurrent use.
+// Checker implements recordcheck.Checker.
 type Checker struct {
 	o       Options
 	load    require.Loader
@@ -87,23 +87,8 @@ func (c *Checker) Run(ctx context.Context) {
 	tasks.Wait(c.o.Clock)
 }
 
-// Begin starts to inspect a batch. confirmed is a result of Confirm since the batch arrived, or nil.
-func (c *Checker) Begin(rule require.Rule, confirmed *registry.State) *require.Inspection {
-	state := confirmed
-	if state == nil {
-		state = c.o.Registry.Known()
-	}
-	if state == nil {
-		c.markNeeded()
-		state = &c.nothing
-	}
-	in := require.Begin(rule, state, confirmed != nil, c.load)
-	in.SetClock(c.o.Clock)
-	return in
-}
-
-// Confirm returns a state with all that was registered before the call.
-func (c *Checker) Confirm(ctx context.Context) (*registry.State, error) {
+// confirm returns a state with all that was registered before the call.
+func (c *Checker) confirm(ctx context.Context) (*registry.State, error) {
 	ctx, cancel := clock.WithTimeout(ctx, c.o.Clock, confirmTimeout)
 	defer cancel()
 	if wait := c.scheduleConfirm(); wait > 0 {
@@ -123,8 +108,8 @@ func (c *Checker) scheduleConfirm() time.Duration {
 	return c.nextConfirm.Sub(now)
 }
 
-// Record counts what an inspection has found in a batch that was stored or refused. The batch's Offset is its first.
-func (c *Checker) Record(batch traffic.Offence, in *require.Inspection) {
+// record counts what an inspection has found in a batch that was stored or refused. The batch's Offset is its first.
+func (c *Checker) record(batch traffic.Offence, in *require.Inspection) {
 	c.count(batch, in.Findings)
 	if !in.HasDoubts() {
 		return
@@ -155,7 +140,7 @@ func (c *Checker) settle(ctx context.Context) {
 	if len(suspects) == 0 {
 		return
 	}
-	state, err := c.Confirm(ctx)
+	state, err := c.confirm(ctx)
 	if err != nil {
 		c.o.Logger.Debug("cannot confirm the schemas for a trial; its records count as unchecked", "err", err)
 	}

@@ -80,11 +80,11 @@ func start(t *testing.T, state *registry.State) *fixture {
 
 // store passes a batch with one record for each id through a trial, at offset 100.
 func (f *fixture) store(ids ...byte) {
-	in := f.Begin(NewRule("t", config.Requirement{Value: config.TopicName, Trial: true}), nil)
+	in := f.Begin("t", config.Requirement{Value: config.TopicName, Trial: true})
 	for i, id := range ids {
 		in.Inspect(int32(i), nil, []byte{0, 0, 0, 0, id}, nil)
 	}
-	f.Record(traffic.Offence{Offset: 100}, in)
+	in.Count(traffic.Offence{Offset: 100})
 }
 
 func TestNewRule(t *testing.T) {

@@ -2,20 +2,17 @@ package checker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
-	"weir/internal/addon/registry/require"
 	"weir/internal/common/config"
+	"weir/internal/node/api/recordcheck"
 )
 
-// ErrUnverifiable is wrapped by the refusal of a rule that would let invalid records pass.
-var ErrUnverifiable = errors.New("cannot be checked in full")
-
-// CheckVerifiable returns an error unless the bytes of every version that a rule accepts can be checked.
-func (c *Checker) CheckVerifiable(ctx context.Context, rule require.Rule) error {
+// CheckVerifiable returns an error unless the bytes of every version that a topic accepts can be checked.
+func (c *Checker) CheckVerifiable(ctx context.Context, topic string, r config.Requirement) error {
+	rule := NewRule(topic, r)
 	c.markNeeded()
-	state, err := c.Confirm(ctx)
+	state, err := c.confirm(ctx)
 	if err != nil {
 		return fmt.Errorf("the schemas of topic %s cannot be read now: %w", rule.Topic, err)
 	}
@@ -23,7 +20,7 @@ func (c *Checker) CheckVerifiable(ctx context.Context, rule require.Rule) error 
 		err := c.load(state, v).CheckVerifiable()
 		if err != nil {
 			return fmt.Errorf("version %d of subject %s %w, because %w; delete that version, or use %s=id",
-				v.Number, v.Subject, ErrUnverifiable, err, config.KeyValidationLevel)
+				v.Number, v.Subject, recordcheck.ErrUnverifiable, err, config.KeyValidationLevel)
 		}
 	}
 	return nil

@@ -25,9 +25,6 @@ const (
 	maxVerdicts = 64
 )
 
-// ErrDoubt means that a batch must be inspected again, with a confirmed state.
-var ErrDoubt = errors.New("a schema's id is not known yet")
-
 // Schema is what a stored version means.
 type Schema struct {
 	Names []string // see registry.Definition.TypeNames
@@ -106,10 +103,10 @@ type verdict struct {
 }
 
 // Begin starts an inspection. A confirmed state holds all that was registered before the batch arrived.
-func Begin(rule Rule, state *registry.State, isConfirmed bool, load Loader) *Inspection {
-	in := &Inspection{rule: rule, state: state, isConfirmed: isConfirmed, load: load}
+// The inspection must not be copied afterwards.
+func (in *Inspection) Begin(rule Rule, state *registry.State, isConfirmed bool, load Loader) {
+	*in = Inspection{rule: rule, state: state, isConfirmed: isConfirmed, load: load}
 	in.key, in.value = newPart(true, rule.Key, &in.passing.Key), newPart(false, rule.Value, &in.passing.Value)
-	return in
 }
 
 func newPart(isKey bool, strategy Strategy, passing *batch.PassingID) part {
@@ -288,7 +285,7 @@ func (in *Inspection) HasDoubts() bool { return !in.isConfirmed && len(in.wrong)
 // Doubt implements batch.Inspector. A trial does not wait, and leaves its doubts to Doubts.Settle.
 func (in *Inspection) Doubt() error {
 	if in.HasDoubts() && !in.rule.Trial {
-		return ErrDoubt
+		return batch.ErrDoubt
 	}
 	return nil
 }
@@ -299,18 +296,12 @@ func (in *Inspection) Refusal() error {
 		return nil
 	}
 	first := in.Faults[0]
-	return &RefusedError{&batch.InvalidRecordError{
+	return &batch.RefusedError{InvalidRecordError: &batch.InvalidRecordError{
 		Code: kerr.InvalidRecord.Code, RecordErrors: in.Faults,
 		Message: fmt.Sprintf("Topic %s requires its schemas. In record %d of the batch, %s",
 			in.rule.Topic, first.Index, first.Message),
 	}}
 }
-
-// RefusedError is the refusal of a batch for its schemas.
-type RefusedError struct{ *batch.InvalidRecordError }
-
-// Unwrap returns what the client gets.
-func (e *RefusedError) Unwrap() error { return e.InvalidRecordError }
 
 // Doubts are the ids that a trial could not judge at once. They hold neither records nor schemas.
 type Doubts struct {

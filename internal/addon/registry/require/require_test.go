@@ -134,7 +134,7 @@ func newPolicy(in batch.Inspector) *batch.Policy {
 
 func inspect(t *testing.T, rule Rule, s *registry.State, isConfirmed bool, records ...record) *Inspection {
 	t.Helper()
-	in := Begin(rule, s, isConfirmed, newLoader())
+	in := begin(rule, s, isConfirmed, newLoader())
 	if _, err := batch.Validate(build(batch.None, records...), newPolicy(in), nil); !errors.Is(err, in.Doubt()) {
 		t.Fatal(err)
 	}
@@ -151,6 +151,12 @@ var (
 	fullValues  = ruleOf(Rule{Value: TopicName, Full: true})
 	trialValues = ruleOf(Rule{Value: TopicName, Trial: true})
 )
+
+func begin(rule Rule, state *registry.State, isConfirmed bool, load Loader) *Inspection {
+	in := new(Inspection)
+	in.Begin(rule, state, isConfirmed, load)
+	return in
+}
 
 func TestVerdicts(t *testing.T) {
 	s := newState(t)
@@ -227,7 +233,7 @@ func TestEveryWayOfReading(t *testing.T) {
 		for codec := batch.None; codec <= batch.Zstd; codec++ {
 			for _, target := range []batch.Target{{}, {Recompress: true, Codec: batch.Snappy}} {
 				for rule, want := range map[Rule][]int32{values: {1, 4}, fullValues: {1, 4, 7}} {
-					in := Begin(rule, s, true, newLoader())
+					in := begin(rule, s, true, newLoader())
 					policy := newPolicy(in)
 					policy.Target = target
 					_, err := batch.Validate(build(codec, records...), policy, nil)
@@ -283,7 +289,7 @@ func TestOldStateOnlyRaisesDoubts(t *testing.T) {
 	old := newState(t)
 	for _, id := range []int{unknownID, foreignID, deletedID} {
 		in := inspect(t, values, old, false, record{value: framed(id, tea)})
-		if !errors.Is(in.Doubt(), ErrDoubt) || in.Refusal() != nil {
+		if !errors.Is(in.Doubt(), batch.ErrDoubt) || in.Refusal() != nil {
 			t.Errorf("id %d: got %v and %v", id, in.Doubt(), in.Refusal())
 		}
 	}
@@ -296,9 +302,9 @@ func TestOldStateOnlyRaisesDoubts(t *testing.T) {
 func TestDoubtLeavesTheBatchAlone(t *testing.T) {
 	b := build(batch.None, record{value: framed(unknownID, tea)})
 	before := slices.Clone(b)
-	policy := newPolicy(Begin(values, newState(t), false, newLoader()))
+	policy := newPolicy(begin(values, newState(t), false, newLoader()))
 	policy.TimestampType = batch.LogAppendTime
-	if _, err := batch.Validate(b, policy, nil); !errors.Is(err, ErrDoubt) || !bytes.Equal(b, before) {
+	if _, err := batch.Validate(b, policy, nil); !errors.Is(err, batch.ErrDoubt) || !bytes.Equal(b, before) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -368,7 +374,7 @@ func TestRecordBeyondTheMemory(t *testing.T) {
 		for _, isTrial := range []bool{false, true} {
 			rule := fullValues
 			rule.Trial = isTrial
-			in := Begin(rule, s, true, load)
+			in := begin(rule, s, true, load)
 			_, err := batch.Validate(build(codec, fits, exceeds, fits), newPolicy(in), pool.Get())
 			isNamed := in.Offending == 1 && in.Faults[0].Index == 1 && strings.Contains(in.Faults[0].Message, "4 MiB")
 			if err != nil || !isNamed || (in.Refusal() == nil) != isTrial {
@@ -395,7 +401,7 @@ func FuzzInspect(f *testing.F) {
 		records := []record{{key: key, value: value}, {value: value, headers: valueHeader(header)}}
 		var all []Findings
 		for _, codec := range []batch.Codec{batch.None, batch.Lz4} {
-			in := Begin(rule, s, true, load)
+			in := begin(rule, s, true, load)
 			if _, err := batch.Validate(build(codec, records...), newPolicy(in), nil); err != nil {
 				t.Fatal(err)
 			}
@@ -423,7 +429,7 @@ func BenchmarkValidate(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
 					if rule != (Rule{}) {
-						policy.Inspector = Begin(rule, s, false, load)
+						policy.Inspector = begin(rule, s, false, load)
 					}
 					if _, err := batch.Validate(sent, policy, buf); err != nil {
 						b.Fatal(err)

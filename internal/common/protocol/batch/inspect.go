@@ -2,6 +2,7 @@ package batch
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"weir/internal/common/base/pace"
 )
@@ -50,12 +51,21 @@ type Inspector interface {
 	MemoryFor(key, value []byte, headers *SchemaHeaders) int
 	// Reject takes the place of Inspect for a record that cannot be checked within the node's memory.
 	Reject(index int32, reason string)
-	// Doubt is called after the last record. Its error ends the validation, and leaves the batch as it was.
+	// Doubt is called after the last record. It may return ErrDoubt, which leaves the batch as it was.
 	Doubt() error
-	// Refusal returns the error for a batch that must not be stored. The validation leaves that to the log, which
+	// Refusal returns a *RefusedError for a batch that must not be stored. The validation leaves that to the log, which
 	// may hold the batch already.
 	Refusal() error
 }
+
+// ErrDoubt means that a batch must be inspected again, by an Inspector whose knowledge is up to date.
+var ErrDoubt = errors.New("a schema's id is not known yet")
+
+// RefusedError is an Inspector's refusal of a batch that is otherwise valid.
+type RefusedError struct{ *InvalidRecordError }
+
+// Unwrap returns what the client gets.
+func (e *RefusedError) Unwrap() error { return e.InvalidRecordError }
 
 // read returns s filled from valid headers, or nil if there are none.
 func (s *SchemaHeaders) read(headers Headers) *SchemaHeaders {
