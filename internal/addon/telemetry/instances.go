@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/common/protocol/batch"
 	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/api/clientmetrics"
 )
 
 const (
@@ -71,7 +72,7 @@ type instances struct {
 }
 
 // find returns a client's instance, or nil if it has expired, or belongs to another connection or to older subscriptions.
-func (c *instances) find(now time.Time, client Client, version uint64) *instance {
+func (c *instances) find(now time.Time, client clientmetrics.Client, version uint64) *instance {
 	e := c.byID[client.Instance]
 	if e == nil {
 		return nil

@@ -16,6 +16,7 @@ import (
 	"weir/internal/common/base/loggers"
 	"weir/internal/common/protocol/batch/compress"
 	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/api/clientmetrics"
 )
 
 // Exporter takes the metrics that clients push.
@@ -43,7 +44,7 @@ type Stats struct {
 	Invalid              int64
 }
 
-// Service serves GetTelemetrySubscriptions and PushTelemetry. It is safe for concurrent use.
+// Service implements clientmetrics.Receiver.
 type Service struct {
 	o             Options
 	subscriptions atomic.Pointer[subscriptions]
@@ -67,8 +68,8 @@ func New(o Options) *Service {
 	return s
 }
 
-// Exports reports whether pushes go anywhere. A nil Service does not export.
-func (s *Service) Exports() bool { return s != nil && s.o.Exporter != nil }
+// Exports reports whether pushes go anywhere.
+func (s *Service) Exports() bool { return s.o.Exporter != nil }
 
 // Stats returns the current counters.
 func (s *Service) Stats() Stats {
@@ -80,7 +81,7 @@ func (s *Service) Stats() Stats {
 }
 
 // Subscribe fills in the response to GetTelemetrySubscriptions. A client without an instance id gets a random one.
-func (s *Service) Subscribe(ctx context.Context, c Client, res *kmsg.GetTelemetrySubscriptionsResponse) {
+func (s *Service) Subscribe(ctx context.Context, c clientmetrics.Client, res *kmsg.GetTelemetrySubscriptionsResponse) {
 	if c.Instance.IsZero() {
 		c.Instance = uuid.Random(s.o.Random)
 	}
@@ -100,7 +101,7 @@ func (s *Service) Subscribe(ctx context.Context, c Client, res *kmsg.GetTelemetr
 }
 
 // Push serves PushTelemetry, and returns nil if it accepts the push.
-func (s *Service) Push(ctx context.Context, c Client, req *kmsg.PushTelemetryRequest) *kerr.Error {
+func (s *Service) Push(ctx context.Context, c clientmetrics.Client, req *kmsg.PushTelemetryRequest) *kerr.Error {
 	if c.Instance.IsZero() || c.Instance == (uuid.UUID{15: 1}) { // the ids that Kafka reserves
 		return kerr.InvalidRequest
 	}
@@ -130,7 +131,7 @@ func (s *Service) Push(ctx context.Context, c Client, req *kmsg.PushTelemetryReq
 }
 
 // termsOf prefers the terms of a known instance, because ctx may have ended: a client disconnects after its last push.
-func (s *Service) termsOf(ctx context.Context, c Client, subs *subscriptions) (t terms, err error) {
+func (s *Service) termsOf(ctx context.Context, c clientmetrics.Client, subs *subscriptions) (t terms, err error) {
 	s.mu.Lock()
 	in := s.instances.find(s.o.Clock.Now(), c, subs.version)
 	if in != nil {
@@ -144,7 +145,9 @@ func (s *Service) termsOf(ctx context.Context, c Client, subs *subscriptions) (t
 }
 
 // admit runs a check on the client's instance, which it creates if need be, and counts the refusals.
-func (s *Service) admit(c Client, version uint64, t terms, check func(*instance, time.Time) *kerr.Error) *kerr.Error {
+func (s *Service) admit(
+	c clientmetrics.Client, version uint64, t terms, check func(*instance, time.Time) *kerr.Error,
+) *kerr.Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.o.Clock.Now()
@@ -164,7 +167,7 @@ func (s *Service) admit(c Client, version uint64, t terms, check func(*instance,
 	return refusal
 }
 
-func (s *Service) export(c Client, codec compress.Codec, metrics []byte) (err error) {
+func (s *Service) export(c clientmetrics.Client, codec compress.Codec, metrics []byte) (err error) {
 	s.exporting.Lock()
 	defer s.exporting.Unlock()
 	if codec != compress.None {
@@ -172,7 +175,7 @@ func (s *Service) export(c Client, codec compress.Codec, metrics []byte) (err er
 			return fmt.Errorf("decompressing %s: %w", codec, err)
 		}
 	}
-	return s.o.Exporter.Export(c.Labels(), metrics)
+	return s.o.Exporter.Export(labelsOf(c), metrics)
 }
 
 func (s *Service) decompress(codec compress.Codec, data []byte) ([]byte, error) {

@@ -17,6 +17,7 @@ import (
 	"weir/internal/common/protocol/batch/compress"
 	"weir/internal/common/protocol/records"
 	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/api/clientmetrics"
 	"weir/internal/node/metadata/image"
 )
 
@@ -53,13 +54,16 @@ func (r *rig) subscribe(name string, pairs ...string) {
 	r.Apply(r.image, d)
 }
 
-func client(n uint32) Client {
-	c := Client{Instance: uuid.UUID{7}, ID: "c", SoftwareName: "probe", Source: netip.MustParseAddrPort("[::ffff:127.0.0.1]:5000")}
+func client(n uint32) clientmetrics.Client {
+	c := clientmetrics.Client{
+		Instance: uuid.UUID{7}, ID: "c", SoftwareName: "probe",
+		Source: netip.MustParseAddrPort("[::ffff:127.0.0.1]:5000"),
+	}
 	binary.BigEndian.PutUint32(c.Instance[12:], n)
 	return c
 }
 
-func (r *rig) get(c Client, want *kerr.Error) (res kmsg.GetTelemetrySubscriptionsResponse) {
+func (r *rig) get(c clientmetrics.Client, want *kerr.Error) (res kmsg.GetTelemetrySubscriptionsResponse) {
 	r.t.Helper()
 	r.Subscribe(r.t.Context(), c, &res)
 	if got := kerr.TypedErrorForCode(res.ErrorCode); got != want {
@@ -70,7 +74,7 @@ func (r *rig) get(c Client, want *kerr.Error) (res kmsg.GetTelemetrySubscription
 
 type push = kmsg.PushTelemetryRequest
 
-func (r *rig) push(c Client, req push, want *kerr.Error) {
+func (r *rig) push(c clientmetrics.Client, req push, want *kerr.Error) {
 	r.t.Helper()
 	if got := r.Push(r.t.Context(), c, &req); got != want {
 		r.t.Errorf("push: got %v, want %v", got, want)
@@ -80,11 +84,12 @@ func (r *rig) push(c Client, req push, want *kerr.Error) {
 // The expectations are the responses of Apache Kafka 4.3.1.
 func TestMatching(t *testing.T) {
 	r := newRig(t)
-	known := Client{Instance: uuid.UUID{15: 1}}
+	known := clientmetrics.Client{Instance: uuid.UUID{15: 1}}
 	if got := r.get(known, nil); got.SubscriptionID != -725132321 || got.PushIntervalMillis != 300000 || len(got.RequestedMetrics) > 0 {
 		t.Errorf("without a subscription: %+v", got)
 	}
-	if a, b := r.get(Client{}, nil), r.get(Client{}, nil); a.ClientInstanceID == b.ClientInstanceID {
+	a, b := r.get(clientmetrics.Client{}, nil), r.get(clientmetrics.Client{}, nil)
+	if a.ClientInstanceID == b.ClientInstanceID {
 		t.Errorf("two clients got the id %v", a.ClientInstanceID)
 	}
 	r.subscribe("both", "metrics", "b,a", "interval.ms", "1000", "match", "client_id=c.?,client_software_name=pro.*")
@@ -140,8 +145,8 @@ func TestThrottlingAndTermination(t *testing.T) {
 	}
 	c.Source = netip.MustParseAddrPort("127.0.0.1:5001")
 	r.get(c, nil) // on a new connection
-	r.push(Client{}, push{}, kerr.InvalidRequest)
-	r.push(Client{Instance: uuid.UUID{15: 1}}, push{}, kerr.InvalidRequest)
+	r.push(clientmetrics.Client{}, push{}, kerr.InvalidRequest)
+	r.push(clientmetrics.Client{Instance: uuid.UUID{15: 1}}, push{}, kerr.InvalidRequest)
 }
 
 func compressed(t testing.TB, codec compress.Codec, n int) []byte {

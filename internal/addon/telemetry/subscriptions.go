@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"log/slog"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,21 +15,12 @@ import (
 	"weir/internal/common/base/pattern"
 	"weir/internal/common/config"
 	"weir/internal/common/protocol/uuid"
+	"weir/internal/node/api/clientmetrics"
 	"weir/internal/node/metadata/image"
 )
 
 // maxInterval is the interval of a client without a subscription. As in Kafka, a subscription can only shorten it.
 const maxInterval = 5 * time.Minute
-
-// Client identifies the sender of a request.
-type Client struct {
-	Instance        uuid.UUID
-	ID              string
-	SoftwareName    string
-	SoftwareVersion string
-	Source          netip.AddrPort
-	Principal       string
-}
 
 // Label is one fact about a client, under the name that KIP-714 gives it.
 type Label struct {
@@ -38,8 +28,8 @@ type Label struct {
 	Value string
 }
 
-// Labels returns the client's identity. Subscriptions can select by every label but the principal.
-func (c Client) Labels() []Label {
+// labelsOf returns a client's identity. Subscriptions can select by every label but the principal.
+func labelsOf(c clientmetrics.Client) []Label {
 	return []Label{
 		{"client_instance_id", c.Instance.String()},
 		{"client_id", c.ID},
@@ -112,9 +102,9 @@ type terms struct {
 }
 
 // evaluate returns a client's terms and the prefixes of the metrics to push. It fails only when ctx ends.
-func (s *subscriptions) evaluate(ctx context.Context, c Client) (t terms, metrics []string, err error) {
+func (s *subscriptions) evaluate(ctx context.Context, c clientmetrics.Client) (t terms, metrics []string, err error) {
 	t.interval = maxInterval
-	labels := c.Labels()
+	labels := labelsOf(c)
 	for _, sub := range s.compiled() {
 		excludes := func(l Label) bool { return sub.match[l.Name] != nil && !pattern.Match(ctx, sub.match[l.Name], l.Value) }
 		if !slices.ContainsFunc(labels, excludes) {

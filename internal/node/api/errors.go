@@ -6,13 +6,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/statemachine"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/metadata/quorum"
 	"weir/internal/node/replication"
 	"weir/internal/node/replication/mirrored"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 )
 
@@ -130,9 +130,9 @@ func kindOfSentinel(err error) *kerr.Error {
 		return kerr.InvalidTxnState
 	case errors.Is(err, storage.ErrCoordinatorFenced):
 		return kerr.TransactionCoordinatorFenced
-	case errors.Is(err, reader.ErrNotLoaded):
+	case errors.Is(err, wholelog.ErrNotLoaded):
 		return kerr.ReplicaNotAvailable
-	case errors.Is(err, reader.ErrUnavailable): // before the errors of contexts: a consumer cannot handle a timeout in a fetch
+	case errors.Is(err, wholelog.ErrUnavailable): // before the errors of contexts: a fetch cannot handle a timeout
 		return kerr.KafkaStorageError
 	case errors.Is(err, statemachine.ErrNotLeader):
 		return kerr.NotController

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/statemachine"
 	"weir/internal/common/config"
@@ -19,6 +18,7 @@ import (
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/replication"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 )
 
@@ -42,8 +42,8 @@ func TestErrorCodes(t *testing.T) {
 		{&partition.OffsetNotAvailableError{}, kerr.OffsetNotAvailable},
 		{&storage.OutOfRangeError{}, kerr.OffsetOutOfRange},
 		{&storage.MovedError{}, kerr.OffsetMovedToTieredStorage},
-		{reader.ErrNotLoaded, kerr.ReplicaNotAvailable},
-		{errors.Join(reader.ErrUnavailable, context.DeadlineExceeded), kerr.KafkaStorageError},
+		{wholelog.ErrNotLoaded, kerr.ReplicaNotAvailable},
+		{errors.Join(wholelog.ErrUnavailable, context.DeadlineExceeded), kerr.KafkaStorageError},
 		{&storage.TooLargeError{}, kerr.RecordListTooLarge},
 		{&replication.NotHostedError{}, kerr.NotLeaderForPartition},
 		{&replication.OfflineError{Err: io.EOF}, kerr.KafkaStorageError},

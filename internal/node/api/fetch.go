@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/common/protocol/wire"
@@ -15,6 +14,7 @@ import (
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/network/prompt"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 )
 
@@ -54,7 +54,7 @@ type Fetch struct {
 	// Followers is notified of each follower's fetch; it may be nil.
 	Followers Followers
 	// Remote is nil without tiered storage.
-	Remote  *reader.Reader
+	Remote  wholelog.Remote
 	Prompts Prompts
 	CutOff  CutOff
 

@@ -7,13 +7,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/protocol/software"
 	"weir/internal/common/protocol/wire"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/quota"
 	"weir/internal/node/quota/clients"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 )
 
 // consumerFetch is a fetch by anyone but a follower.
@@ -96,11 +96,11 @@ func (f *consumerFetch) read(p *fetchPart, q partition.ReadRequest, _ int64) rea
 	q.AnyReplica = f.mayReadFromFollower(p)
 	got, err := f.readVisible(p, q)
 	switch {
-	case errors.Is(err, reader.ErrPending):
+	case errors.Is(err, wholelog.ErrPending):
 		f.isLoading = true
 		f.addUnreadRow(p)
 		return readPostponed
-	case reader.Unavailable(err):
+	case wholelog.Unavailable(err):
 		f.failWithoutHurry(p, err)
 		return readMore
 	case err != nil:

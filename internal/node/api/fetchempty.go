@@ -3,10 +3,10 @@ package api
 import (
 	"errors"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/common/protocol/software"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 )
 
@@ -48,7 +48,7 @@ func (f *consumerFetch) readVisible(p *fetchPart, q partition.ReadRequest) (part
 			q.LastFetchedEpoch = partition.None // it belongs to the client's offset, where it was checked
 		}
 		got, err := f.readTiers(p, q)
-		if hasSkipped && errors.Is(err, reader.ErrPending) {
+		if hasSkipped && errors.Is(err, wholelog.ErrPending) {
 			p.skipped = new(skipped) // the load may evict those batches from the cache
 		}
 		if err != nil {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 )
 
 // Reads below the local log (KIP-405). The reader never waits for the store: it wakes the session when it has the records, so
@@ -17,8 +17,8 @@ const maxHeldMemory = 64 << 20
 
 // readTiers reads a partition from the local log or the remote store.
 func (f *consumerFetch) readTiers(p *fetchPart, q partition.ReadRequest) (partition.Read, error) {
-	got, err := f.handler.Remote.Read(p.replica, q)
-	if held := reader.Held(got.Regions); held > 0 {
+	got, err := wholelog.OrLocal(f.handler.Remote).Read(p.replica, q)
+	if held := wholelog.Held(got.Regions); held > 0 {
 		if err := f.holdMemory(held); err != nil {
 			got.Release()
 			return partition.Read{}, err

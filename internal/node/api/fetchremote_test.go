@@ -38,8 +38,9 @@ func tieredTest(t *testing.T, partitions int32, test func(t *testing.T, r *tiere
 		o := reader.DefaultOptions(0)
 		o.Archive, o.View, o.Config = r.tier.Archive, r.tier.View, brokerConfigs(t, nil).Effective
 		o.Clock, o.Buffers, o.Logger = r.clock, new(batch.Pool), slog.New(slog.DiscardHandler)
-		r.remote = reader.New(o)
-		defer r.remote.Stop()
+		remote := reader.New(o)
+		defer remote.Stop()
+		r.remote = remote
 		for p := range partitions {
 			r.tier.Attach(r.replica(p))
 			for range 2 {
@@ -194,6 +195,23 @@ func (r *tieredRig) listOffsets(version int16, timestamps ...int64) []kmsg.ListO
 	}
 	h := &ListOffsets{Images: r.images, Replicas: r.replicas, Remote: r.remote, Clock: r.clock}
 	return h.Handle(r.Context(), r.call(), req).(wire.Message).Response.(*kmsg.ListOffsetsResponse).Topics[0].Partitions
+}
+
+// Without a reader of remote storage, the local log must not pass for the whole.
+func TestRemoteRecordsAreUnavailableWithoutAReader(t *testing.T) {
+	tieredTest(t, 2, func(t *testing.T, r *tieredRig) {
+		r.remote = nil
+		unavailable := kerr.KafkaStorageError.Code
+		got, _ := r.timedFetch(fetchQuery{order: all(2), at: map[int32]int64{1: 4}}.request())
+		if got[0].ErrorCode != unavailable || len(r.offsetsIn(got[1])) != 1 {
+			t.Errorf("fetch: %+v", got)
+		}
+		for _, p := range slices.Concat(r.listOffsets(7, 1000, tsMax), r.listOffsets(0, tsLatest)) {
+			if p.ErrorCode != unavailable {
+				t.Errorf("lookup: %+v", p)
+			}
+		}
+	})
 }
 
 func TestListOffsetsCoversBothTiers(t *testing.T) {

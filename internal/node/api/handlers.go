@@ -7,16 +7,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/telemetry"
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/loggers"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/api/adminlog"
+	"weir/internal/node/api/clientmetrics"
 	"weir/internal/node/api/recordcheck"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/network/accesslog"
 	"weir/internal/node/quota/clients"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/share/delivery"
 )
 
@@ -69,7 +69,7 @@ type Node struct {
 	// TokenSecret is delegation.token.secret.key, empty if tokens are disabled.
 	TokenSecret string
 	// Telemetry serves clients' metrics (KIP-714).
-	Telemetry *telemetry.Service
+	Telemetry clientmetrics.Receiver
 
 	Groups Groups
 	Txns   Transactions
@@ -86,7 +86,7 @@ type Node struct {
 
 	ShareGroups ShareGroups
 	// Remote is nil without tiered storage.
-	Remote *reader.Reader
+	Remote wholelog.Remote
 
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
 	Ping             Ping                     // see Metadata

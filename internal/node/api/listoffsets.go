@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/meaning"
 	"weir/internal/common/protocol/software"
 	"weir/internal/common/protocol/wire"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 	"weir/internal/node/storage/audit"
 )
@@ -36,7 +36,7 @@ type ListOffsets struct {
 	Images   Images
 	Replicas Replicas
 	// Remote is nil without tiered storage, and Clock is then not needed.
-	Remote *reader.Reader
+	Remote wholelog.Remote
 	Clock  clock.Clock
 }
 
@@ -149,7 +149,7 @@ func (l *ListOffsets) addDamagedReach(
 }
 
 func (l *ListOffsets) mayWait(req *kmsg.ListOffsetsRequest, r *partition.Replica, q *kmsg.ListOffsetsRequestTopicPartition) bool {
-	return l.Remote != nil && req.Version > 0 && (q.Timestamp >= 0 || q.Timestamp == tsMax) && reader.HasRemote(r)
+	return l.Remote != nil && req.Version > 0 && (q.Timestamp >= 0 || q.Timestamp == tsMax) && wholelog.HasRemote(r)
 }
 
 // awaitRemote fills in the rows that need the store. Those that are not found in time get REQUEST_TIMED_OUT.
@@ -260,7 +260,7 @@ func (l *ListOffsets) lookup(
 		}
 		return t, ok, err
 	case tsMax:
-		return l.Remote.MaxTimestamp(ctx, r, q.CurrentLeaderEpoch, isolation)
+		return wholelog.OrLocal(l.Remote).MaxTimestamp(ctx, r, q.CurrentLeaderEpoch, isolation)
 	case tsEarliest, tsEarliestLocal, tsLatestTiered, tsEarliestPendingUpload:
 		err := r.CheckEpoch(q.CurrentLeaderEpoch)
 		if isolation == partition.ReadCopyEnd && q.Timestamp == tsEarliest { // a follower responds too
@@ -271,7 +271,7 @@ func (l *ListOffsets) lookup(
 		}
 		return at(l.boundary(r, q.Timestamp))
 	}
-	return l.Remote.OffsetForTimestamp(ctx, r, q.Timestamp, q.CurrentLeaderEpoch, isolation)
+	return wholelog.OrLocal(l.Remote).OffsetForTimestamp(ctx, r, q.Timestamp, q.CurrentLeaderEpoch, isolation)
 }
 
 // describeCopyEnd adds to a log's end what unclean recovery needs to rank the replica.
@@ -292,7 +292,7 @@ func describeCopyEnd(r *partition.Replica, end storage.TimestampOffset) storage.
 func (l *ListOffsets) boundary(r *partition.Replica, which int64) (int64, error) {
 	switch {
 	case which == tsEarliest:
-		return reader.LogStart(r)
+		return wholelog.LogStart(r)
 	case which == tsEarliestLocal:
 		return r.Log().LocalStart(), nil
 	case l.Remote == nil || !r.Log().Prefix().Tiered():
@@ -302,7 +302,7 @@ func (l *ListOffsets) boundary(r *partition.Replica, which int64) (int64, error)
 	if err != nil || which == tsLatestTiered {
 		return highest, err
 	}
-	start, err := reader.LogStart(r)
+	start, err := wholelog.LogStart(r)
 	return max(highest+1, start), err
 }
 
@@ -313,7 +313,7 @@ func (l *ListOffsets) oldStyle(r *partition.Replica, ts int64, n int) ([]int64, 
 	}
 	switch ts {
 	case tsEarliest:
-		start, err := reader.LogStart(r)
+		start, err := wholelog.LogStart(r)
 		if err != nil {
 			return nil, err
 		}
@@ -321,5 +321,5 @@ func (l *ListOffsets) oldStyle(r *partition.Replica, ts int64, n int) ([]int64, 
 	case tsLatest:
 		ts = math.MaxInt64
 	}
-	return l.Remote.OffsetsBefore(r, ts, n)
+	return wholelog.OrLocal(l.Remote).OffsetsBefore(r, ts, n)
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/limit"
 	"weir/internal/common/base/vfs/memfs"
@@ -24,6 +23,7 @@ import (
 	"weir/internal/node/replication/isr"
 	"weir/internal/node/replication/partition"
 	"weir/internal/node/replication/partition/partitiontest"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 	"weir/internal/node/storage/producer"
 	"weir/internal/node/storage/storagetest"
@@ -39,7 +39,7 @@ type rig struct {
 	images      *fakeImages
 	replicas    *fakeReplicas
 	sessions    *Sessions
-	remote      *reader.Reader
+	remote      wholelog.Remote
 	changing    sync.Mutex // a fake controller can commit two changes at once
 
 	gate *space.Gate

@@ -179,7 +179,7 @@ func (b *Broker) openNetwork() error {
 	node.Groups, node.ShareGroups = b.groups, b.shareGroupAPIs()
 	node.Txns, node.IDs, node.Markers = b.txns, b.ids, b.markers
 	node.ShareState, node.Delivery = b.shareState, b.delivery
-	node.Remote, node.Reports, node.FindReserved = b.tiering.reader, b.reports(), b.mirroring.links.FindReserved
+	node.Remote, node.Reports, node.FindReserved = b.tiering.remote(), b.reports(), b.mirroring.links.FindReserved
 	node.Gone, node.Doubted, node.Throttle = served.Gone, served.Doubted, b.replicas.LeaderThrottle()
 	node.Waits, node.Checker = b.waits, b.schemaChecker
 	node.Ping, node.CheckMemory = b.pinger.Ping, b.checkMemory

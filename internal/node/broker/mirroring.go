@@ -15,6 +15,7 @@ import (
 	"weir/internal/node/metadata/mirror"
 	"weir/internal/node/replication"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 )
 
 // mirroring is a broker's part in copying other clusters.
@@ -35,7 +36,7 @@ func (b *Broker) openMirroring() {
 	m.copier = copier.New(adjust(b, copier.Options{
 		ClusterID: b.dirs.ClusterID(), Connect: b.connectToSource, Windows: b.windows, Buffers: b.buffers,
 		Read: func(r *partition.Replica, q partition.ReadRequest) (partition.Read, error) {
-			return b.tiering.reader.Read(r, q)
+			return wholelog.OrLocal(b.tiering.remote()).Read(r, q)
 		},
 		Clock: b.clock, Logger: logger, Tuning: copier.DefaultTuning(),
 	}))

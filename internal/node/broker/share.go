@@ -28,6 +28,6 @@ func (b *Broker) openDelivery() {
 	b.delivery = delivery.New(delivery.Options{
 		Store: b.shareState.Client, Image: b.image, Config: b.eff, Clock: b.clock, Logger: b.log(loggers.Coordinator),
 		Connect: func(node int32) coordinator.Node { return b.peers.Connect(node, clientID) }, Controller: b.quorum, Buffers: b.buffers,
-		Remote: b.tiering.reader,
+		Remote: b.tiering.remote(),
 	}.WithSettings(b.o.Static))
 }

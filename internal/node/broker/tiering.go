@@ -15,6 +15,7 @@ import (
 	"weir/internal/node/coordinator"
 	"weir/internal/node/network"
 	"weir/internal/node/replication"
+	"weir/internal/node/replication/wholelog"
 )
 
 // tiering is a broker's tiered storage. Without it all fields are zero.
@@ -24,6 +25,14 @@ type tiering struct {
 	topic   manager.Topic
 	manager *manager.Manager
 	reader  *reader.Reader
+}
+
+// remote returns nil without tiered storage. A nil *reader.Reader in the interface would not be nil.
+func (t *tiering) remote() wholelog.Remote {
+	if t.reader == nil {
+		return nil
+	}
+	return t.reader
 }
 
 func (t *tiering) usage() []tier.Usage {

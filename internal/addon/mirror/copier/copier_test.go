@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/common/protocol/records"
 	"weir/internal/node/metadata/mirror"
 	"weir/internal/node/replication/isr"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 )
 
 func transactional(producer int64) batch.Options {
@@ -308,7 +308,7 @@ func TestWaitsForATailInRemoteStorage(t *testing.T) {
 		var loaded atomic.Bool
 		r.read = func(replica *partition.Replica, q partition.ReadRequest) (partition.Read, error) {
 			if !loaded.Load() {
-				return partition.Read{}, reader.ErrPending
+				return partition.Read{}, wholelog.ErrPending
 			}
 			return replica.Read(q)
 		}

@@ -12,11 +12,11 @@ import (
 
 	"weir/internal/addon/mirror/source"
 	"weir/internal/addon/mirror/track"
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/wake"
 	"weir/internal/node/metadata/mirror"
 	"weir/internal/node/network/window"
+	"weir/internal/node/replication/wholelog"
 )
 
 type fetcherKey struct {
@@ -182,7 +182,7 @@ func (f *fetcher) planPart(p *part) (again bool) {
 		p.mu.Lock()
 		switch {
 		case m.generation != p.generation:
-		case errors.Is(err, reader.ErrPending):
+		case errors.Is(err, wholelog.ErrPending):
 			f.hold(m)
 			return false
 		case err != nil:

@@ -48,7 +48,8 @@ func (p *part) beganEmpty(t *mirror.Topic) bool {
 	return l.LogStart() == l.LogEnd() || known && epoch >= t.Starts[p.replica.ID()].Epoch
 }
 
-// readTail reads the log's entries from one offset to another. It fails with reader.ErrPending while remote ones are loaded.
+// readTail reads the log's entries from one offset to another. It fails with wholelog.ErrPending while
+// remote ones are loaded.
 func (p *part) readTail(from, end int64) (*track.Tail, error) {
 	buf := p.c.o.Buffers.Get()
 	defer p.c.o.Buffers.Put(buf)

@@ -11,16 +11,8 @@ import (
 	"weir/internal/common/base/clock"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 )
-
-// LogStart returns the first offset of a replica's log in either tier, or ErrNotLoaded.
-func LogStart(replica *partition.Replica) (int64, error) {
-	t := replica.Log().Prefix().Tiers()
-	if !t.Settled {
-		return -1, ErrNotLoaded
-	}
-	return t.LogStart, nil
-}
 
 // Highest returns the last offset of a replica's log that is in the remote tier, or -1 (KIP-1005).
 func (r *Reader) Highest(replica *partition.Replica) (int64, error) {
@@ -34,7 +26,7 @@ func (r *Reader) Highest(replica *partition.Replica) (int64, error) {
 // OffsetsBefore is Replica.OffsetsBefore for both tiers. A remote segment's largest timestamp stands for the time of its last change.
 func (r *Reader) OffsetsBefore(replica *partition.Replica, timestamp int64, limit int) ([]int64, error) {
 	offsets, err := replica.OffsetsBefore(timestamp, limit)
-	if err != nil || len(offsets) == limit || !HasRemote(replica) {
+	if err != nil || len(offsets) == limit || !wholelog.HasRemote(replica) {
 		return offsets, err
 	}
 	src, err := r.sourceOf(replica)
@@ -69,7 +61,7 @@ func (r *Reader) State(ctx context.Context, s *tier.Segment) (epochs, producers 
 		if err = classify("manifest or index", err); !errors.Is(context.Cause(ctx), context.Canceled) {
 			r.report(s, err)
 		}
-		return nil, nil, fmt.Errorf("%w: %s: %w", ErrUnavailable, describe(s), err)
+		return nil, nil, fmt.Errorf("%w: %s: %w", wholelog.ErrUnavailable, describe(s), err)
 	}
 	return epochs, producers, nil
 }

@@ -10,6 +10,7 @@ import (
 	"weir/internal/addon/tier"
 	"weir/internal/common/base/clock"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage/segment"
 )
 
@@ -114,7 +115,7 @@ func (r *Reader) demand(src source, k key, create func() *entry) (*entry, error)
 	if e == nil {
 		// Each partition may queue one load, or those that came late would never get a turn.
 		if a.queued > 0 && !src.urgent && len(r.queue) >= r.settings().maxPending {
-			return nil, ErrPending
+			return nil, wholelog.ErrPending
 		}
 		e = r.insert(create(), now)
 		e.asker, e.retry, e.queuedAt = a, retry, now
@@ -139,7 +140,7 @@ func (r *Reader) demand(src source, k key, create func() *entry) (*entry, error)
 	if r.dispatch(now); e.retry {
 		return nil, errRetrying
 	}
-	return nil, ErrPending
+	return nil, wholelog.ErrPending
 }
 
 // markUsed notes that a load has served its purpose.

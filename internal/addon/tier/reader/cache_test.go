@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/addon/tier/archive"
 	"weir/internal/addon/tier/reader/readertest"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 )
 
@@ -132,7 +133,8 @@ func TestHungStoreOccupiesOnlyTheWorkersUntilTheTimeout(t *testing.T) {
 		r.OnGet(readertest.Hang)
 		for _, l := range logs {
 			l.fill(3).offload()
-			if got, err := r.reader.Read(l.fill(1).Replica, request(0)); !errors.Is(err, ErrPending) || got.HighWatermark != 4 {
+			got, err := r.reader.Read(l.fill(1).Replica, request(0))
+			if !errors.Is(err, wholelog.ErrPending) || got.HighWatermark != 4 {
 				t.Errorf("%+v, %v", got, err)
 			}
 			l.wantAll(3)
@@ -140,7 +142,7 @@ func TestHungStoreOccupiesOnlyTheWorkersUntilTheTimeout(t *testing.T) {
 		if s := r.reader.Stats(func(string) bool { return true }); s.Running != 2 || s.Queued != 1 {
 			t.Errorf("%+v", s)
 		}
-		if _, err := logs[0].consume(0); !errors.Is(err, ErrUnavailable) {
+		if _, err := logs[0].consume(0); !errors.Is(err, wholelog.ErrUnavailable) {
 			t.Errorf("after the timeout: %v", err)
 		}
 		r.OnGet(nil)

@@ -11,6 +11,7 @@ import (
 	"weir/internal/addon/tier/archive"
 	"weir/internal/addon/tier/store"
 	"weir/internal/common/base/notice"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 )
 
@@ -165,7 +166,8 @@ func (r *Reader) adopt(e *entry, err error, now time.Time) {
 		err = r.adoptPiece(e, err)
 	}
 	if err != nil {
-		e.err, e.heldUntil = fmt.Errorf("%w: %s: %w", ErrUnavailable, describe(e.segment), err), now.Add(r.o.Backoff)
+		e.err = fmt.Errorf("%w: %s: %w", wholelog.ErrUnavailable, describe(e.segment), err)
+		e.heldUntil = now.Add(r.o.Backoff)
 		if e.asker == nil { // the reader finds out for itself, without a backoff
 			r.remove(e)
 		} else if r.ctx.Err() == nil {

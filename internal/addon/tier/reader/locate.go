@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/addon/tier"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage/epoch"
 )
 
@@ -25,14 +26,11 @@ type source struct {
 }
 
 func (r *Reader) sourceOf(replica *partition.Replica) (source, error) {
-	if r == nil {
-		return source{}, fmt.Errorf("%w: remote.log.storage.system.enable is false on this broker", ErrUnavailable)
-	}
 	status, t := replica.Status(), replica.Log().Prefix().Tiers()
 	src := source{replica: replica, history: t.Epochs, localStart: t.LocalStart, leaderEpoch: status.LeaderEpoch, leading: status.Leading}
 	var loaded bool
 	if src.view, loaded = r.o.View(replica.TopicID(), replica.ID()); !loaded || !t.Settled {
-		return source{}, ErrNotLoaded
+		return source{}, wholelog.ErrNotLoaded
 	}
 	src.view = cmp.Or(src.view, &tier.View{})
 	return src, nil
@@ -58,9 +56,9 @@ func (src source) gapEnd(offset int64) (int64, bool) {
 type missingError struct{ offset int64 }
 
 func (e *missingError) Error() string {
-	return fmt.Sprintf("%v: no remote segment holds offset %d", ErrUnavailable, e.offset)
+	return fmt.Sprintf("%v: no remote segment holds offset %d", wholelog.ErrUnavailable, e.offset)
 }
-func (e *missingError) Unwrap() error { return ErrUnavailable }
+func (e *missingError) Unwrap() error { return wholelog.ErrUnavailable }
 
 // inAnyCopy calls try for the segments that hold an offset, the best first, until one has not failed.
 func inAnyCopy(src source, offset int64, try func(tier.Span) error) error {
@@ -68,7 +66,7 @@ func inAnyCopy(src source, offset int64, try func(tier.Span) error) error {
 	if !ok {
 		return &missingError{offset}
 	}
-	failed := func(err error) bool { return errors.Is(err, ErrUnavailable) || errors.Is(err, errRetrying) }
+	failed := func(err error) bool { return errors.Is(err, wholelog.ErrUnavailable) || errors.Is(err, errRetrying) }
 	first := try(best)
 	if !failed(first) {
 		return first
@@ -131,7 +129,7 @@ func (r *Reader) locateIn(src source, s tier.Span, offset int64) (place, error) 
 	if at.next <= offset {
 		err := &damageError{"log", fmt.Errorf("its offsets are out of order after position %d", m.position)}
 		r.report(s.Segment, err)
-		return place{}, fmt.Errorf("%w: %s: %w", ErrUnavailable, describe(s.Segment), err)
+		return place{}, fmt.Errorf("%w: %s: %w", wholelog.ErrUnavailable, describe(s.Segment), err)
 	}
 	return at, nil
 }

@@ -11,14 +11,9 @@ import (
 	"weir/internal/common/base/clock"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 )
-
-// HasRemote reports whether a replica has offsets below its local log, so that a lookup may have to wait for the store.
-func HasRemote(replica *partition.Replica) bool {
-	t := replica.Log().Prefix().Tiers()
-	return t.LogStart < t.LocalStart
-}
 
 // OffsetForTimestamp is Replica.OffsetForTimestamp for both tiers. It waits for the store until ctx ends, and returns the cause then.
 func (r *Reader) OffsetForTimestamp(
@@ -79,7 +74,7 @@ func (r *Reader) MaxTimestamp(
 // continuesRemotely reports whether a local lookup that ended with err has to go on in the remote tier.
 func continuesRemotely(replica *partition.Replica, err error) bool {
 	_, notYet := errors.AsType[*partition.OffsetNotAvailableError](err) // only stable offsets are uploaded
-	return (err == nil || notYet) && HasRemote(replica)
+	return (err == nil || notYet) && wholelog.HasRemote(replica)
 }
 
 // lookup is a search by time below the local log.
@@ -112,7 +107,7 @@ func (l *lookup) await(try func() error) error {
 	for {
 		r.mu.Lock()
 		err := try()
-		if !errors.Is(err, ErrPending) {
+		if !errors.Is(err, wholelog.ErrPending) {
 			r.unlock()
 			return err
 		}
@@ -206,7 +201,7 @@ func (l *lookup) find(s tier.Span, from, timestamp int64) (found storage.Timesta
 		return !ok && unreadable == nil
 	})
 	if unreadable != nil {
-		return found, false, fmt.Errorf("%w: %s: %w", ErrUnavailable, describe(s.Segment), unreadable)
+		return found, false, fmt.Errorf("%w: %s: %w", wholelog.ErrUnavailable, describe(s.Segment), unreadable)
 	}
 	return found, ok, err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"weir/internal/common/base/vfs"
+	"weir/internal/node/replication/wholelog"
 )
 
 // memoryFile presents batches from the store as a read-only file, so that responses treat both tiers alike.
@@ -12,6 +13,11 @@ type memoryFile struct {
 	buffer *buffer // nil if the content is a copy
 	held   int64
 }
+
+var _ wholelog.Cached = (*memoryFile)(nil)
+
+// HeldBytes implements wholelog.Cached.
+func (f *memoryFile) HeldBytes() int64 { return f.held }
 
 func (f *memoryFile) Close() error {
 	if f.buffer != nil {
@@ -30,15 +36,4 @@ func newMemoryFile(sel selection) *memoryFile {
 	}
 	sel.buffer.retain()
 	return &memoryFile{MemoryFile: vfs.NewMemoryFile(name, sel.batches), buffer: sel.buffer, held: sel.pieceSize}
-}
-
-// Held returns the memory that the regions of a read keep alive, which is 0 for a local read. The caller charges it to its
-// response: a client that stops reading then holds its own memory, and never the cache's.
-func Held(regions []vfs.Region) (bytes int64) {
-	for _, r := range regions {
-		if f, ok := r.File.File().(*memoryFile); ok {
-			bytes += f.held
-		}
-	}
-	return bytes
 }

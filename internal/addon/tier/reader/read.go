@@ -12,6 +12,7 @@ import (
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/quota"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 	"weir/internal/node/storage/segment"
 )
@@ -125,8 +126,8 @@ func (r *Reader) readRemote(replica *partition.Replica, q storage.BatchQuery) (r
 		found.aborted, err = sel.outcomes.complete(replica.Log())
 	}
 	switch {
-	case errors.Is(err, ErrPending):
-		return found, ErrPending
+	case errors.Is(err, wholelog.ErrPending):
+		return found, wholelog.ErrPending
 	case err == errMoved, err != nil && q.First < replica.Log().LogStart(): // retention was faster: the local read says so
 		found.retry = true
 	case err != nil:
@@ -158,7 +159,7 @@ func (r *Reader) selectBatches(src source, q storage.BatchQuery) (selection, err
 	now := clock.Millis(r.o.Clock.Now())
 	if limit := r.settings().bytesPerSecond; limit != quota.Unlimited && r.rate.PerSecond(now) > float64(limit) {
 		r.stats.Throttled++
-		return selection{}, ErrPending
+		return selection{}, wholelog.ErrPending
 	}
 	if end, isGap := src.gapEnd(q.First); isGap {
 		notice.Report(r.o.Logger, notice.RemoteSegmentDamaged, src.replica.Topic(), "partition", src.replica.ID(),

@@ -14,6 +14,7 @@ import (
 	"weir/internal/addon/tier/archive"
 	"weir/internal/addon/tier/store"
 	"weir/internal/common/base/notice"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 	"weir/internal/node/storage/epoch"
 )
@@ -73,7 +74,7 @@ func TestDamagedBatchIsNeverServedOrSkipped(t *testing.T) {
 					r.Change(s, ".log", func(b []byte) []byte { b[victim*batchLen+at] ^= bit; return b })
 					for _, from := range []int64{victim, 0} {
 						got, err := l.consume(from)
-						if !errors.Is(err, ErrUnavailable) || !isRun(got, from, victim) {
+						if !errors.Is(err, wholelog.ErrUnavailable) || !isRun(got, from, victim) {
 							t.Errorf("batch %d, byte %d, bit %d, from %d: %v, %v", victim, at, bit, from, got, err)
 						}
 					}
@@ -142,14 +143,14 @@ func TestFailuresAreRetriableAndPass(t *testing.T) {
 		l := r.newLog().fill(10)
 		l.offload()
 		r.SetLoaded(false)
-		if _, err := l.consume(0); !errors.Is(err, ErrNotLoaded) {
+		if _, err := l.consume(0); !errors.Is(err, wholelog.ErrNotLoaded) {
 			t.Errorf("without metadata: %v", err)
 		}
 		r.SetLoaded(true)
 		r.OnGet(func(context.Context, string) error { return store.ErrDenied })
 		var gets int
 		for i := range 100 {
-			if _, err := l.consume(0); !errors.Is(err, ErrUnavailable) || !errors.Is(err, store.ErrDenied) {
+			if _, err := l.consume(0); !errors.Is(err, wholelog.ErrUnavailable) || !errors.Is(err, store.ErrDenied) {
 				t.Fatalf("with a store that refuses: %v", err)
 			}
 			if i == 0 {
@@ -178,7 +179,7 @@ func TestOffsetsInNeitherTier(t *testing.T) {
 			t.Errorf("a lost segment: %v, %v, %v", got, err, r.notices.Notices())
 		}
 		r.Forget(segments[0])
-		if _, err := l.consume(0); !errors.Is(err, ErrUnavailable) {
+		if _, err := l.consume(0); !errors.Is(err, wholelog.ErrUnavailable) {
 			t.Errorf("before the log start has passed expired segments: %v", err)
 		}
 		check(t, l.RaiseLogStart(l.epoch, 4))
@@ -223,7 +224,8 @@ func TestStateOfASegment(t *testing.T) {
 			t.Errorf("%q, %q, %v", epochs, producers, err)
 		}
 		r.Change(s, ".snapshot", func([]byte) []byte { return nil })
-		if _, _, err := r.reader.State(t.Context(), s); !errors.Is(err, ErrUnavailable) || r.noticed(notice.RemoteSegmentDamaged) == "" {
+		_, _, err := r.reader.State(t.Context(), s)
+		if !errors.Is(err, wholelog.ErrUnavailable) || r.noticed(notice.RemoteSegmentDamaged) == "" {
 			t.Errorf("without the snapshot: %v", err)
 		}
 	})

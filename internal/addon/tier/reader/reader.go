@@ -1,6 +1,6 @@
 // Package reader reads a replica's log across both tiers: batches, aborted transactions and offsets by time.
 //
-//	reader.go  options, errors and statistics
+//	reader.go  options and statistics
 //	read.go    reads of batches, which never wait for the store
 //	txns.go    which transactions of a read were aborted
 //	lookup.go  lookups by time, which wait
@@ -15,13 +15,10 @@
 //
 // A read that lacks something queues its load and returns ErrPending. The end of the load wakes the replica's watchers, as an
 // append does. What was loaded is kept for a while even when memory is short, so every load advances a reader.
-//
-// A nil Reader, that of a node without tiered storage, reads the local log only.
 package reader
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -35,23 +32,10 @@ import (
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/quota"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 )
 
-var (
-	// ErrPending means that the records are being loaded, or that the fetch quota is used up.
-	ErrPending = errors.New("the records are being read from remote storage")
-	// ErrNotLoaded means that the partition's remote segments are not known yet.
-	ErrNotLoaded = errors.New("the remote log metadata is not loaded yet")
-	// ErrUnavailable is wrapped by every failure to read records that the log has in the remote tier. A retry may succeed.
-	ErrUnavailable = errors.New("cannot read from remote storage")
-
-	errRetrying = fmt.Errorf("%w again", ErrPending)
-)
-
-// Unavailable reports whether an error means that the remote tier cannot be read now.
-func Unavailable(err error) bool {
-	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrNotLoaded)
-}
+var errRetrying = fmt.Errorf("%w again", wholelog.ErrPending)
 
 // Options configure a Reader. Start from DefaultOptions.
 type Options struct {
@@ -83,7 +67,8 @@ func DefaultOptions(budget int64) Options {
 	}
 }
 
-// Reader serves all partitions of a broker. It has goroutines only while it loads, and a timer only while it caches.
+// Reader implements wholelog.Remote for all partitions of a broker.
+// It has goroutines only while it loads, and a timer only while it caches.
 type Reader struct {
 	o    Options
 	ctx  context.Context

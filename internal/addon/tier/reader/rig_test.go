@@ -22,6 +22,7 @@ import (
 	"weir/internal/node/replication/isr"
 	"weir/internal/node/replication/partition"
 	"weir/internal/node/replication/partition/partitiontest"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 	"weir/internal/node/storage/producer"
 	"weir/internal/node/storage/storagetest"
@@ -183,7 +184,7 @@ func request(offset int64) partition.ReadRequest {
 func (l *testLog) read(q partition.ReadRequest) (batches []batch.Batch, aborted []storage.AbortedTxn, err error) {
 	for range 10_000 {
 		got, err := l.r.reader.Read(l.Replica, q)
-		if !errors.Is(err, ErrPending) {
+		if !errors.Is(err, wholelog.ErrPending) {
 			defer got.Release()
 			var raw []byte
 			for _, region := range got.Regions {
@@ -198,7 +199,7 @@ func (l *testLog) read(q partition.ReadRequest) (batches []batch.Batch, aborted 
 		clock.Select(context.Background(), clock.System{}, l.woken, late, nil)
 		stop()
 	}
-	return nil, nil, ErrPending
+	return nil, nil, wholelog.ErrPending
 }
 
 // consume reads from an offset to the end or an error, and returns the offsets.

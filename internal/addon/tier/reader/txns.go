@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/addon/tier"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 	"weir/internal/node/storage/producer"
 )
@@ -153,7 +154,7 @@ func (r *Reader) searchIndex(src source, t *txnSearch) error {
 		t.next = s.Last + 1
 		return nil
 	})
-	if errors.Is(err, ErrPending) {
+	if errors.Is(err, wholelog.ErrPending) {
 		r.prefetchAborts(src, t.next)
 	}
 	return err
@@ -219,7 +220,7 @@ func (o outcomes) complete(log *storage.Log) ([]abortedRange, error) {
 		case start > o.next || start != log.LocalStart():
 			return nil, errMoved
 		case errors.Is(err, storage.ErrChanged):
-			return nil, ErrNotLoaded
+			return nil, wholelog.ErrNotLoaded
 		case err != nil:
 			return nil, err
 		}

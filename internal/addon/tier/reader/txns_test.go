@@ -10,6 +10,7 @@ import (
 	"weir/internal/common/base/vfs/memfs"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/storage"
 	"weir/internal/node/storage/producer"
 )
@@ -68,7 +69,7 @@ func (l *testLog) shareCommitted(from int64) (offsets []int64, err error) {
 	for end := l.Log().Offsets().LastStable; from < end; {
 		q := storage.BatchQuery{First: from, Last: from + 1, UpTo: end, MaxBytes: 1000, MinOne: true, FindAborted: true}
 		read, infos, err := l.r.reader.ReadBatches(l.Replica, l.epoch, q, nil)
-		if read.Release(); errors.Is(err, ErrPending) {
+		if read.Release(); errors.Is(err, wholelog.ErrPending) {
 			<-l.woken
 		} else if err != nil {
 			return offsets, err

@@ -36,7 +36,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/loggers"
 	"weir/internal/common/config"
@@ -45,6 +44,7 @@ import (
 	"weir/internal/node/coordinator/sharestate"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/share"
 )
 
@@ -64,7 +64,7 @@ type Options struct {
 	// Connect returns a connection to a broker, which may be this one.
 	Connect    func(node int32) coordinator.Node
 	Controller Controller
-	Remote     *reader.Reader // nil without tiered storage
+	Remote     wholelog.Remote // nil without tiered storage
 	Buffers    *batch.Pool
 	Clock      clock.Clock
 	Logger     *slog.Logger
@@ -73,6 +73,7 @@ type Options struct {
 // Manager holds the share sessions and share partitions of a broker.
 type Manager struct {
 	o            Options
+	logs         wholelog.Reader
 	ctx          context.Context
 	stop         context.CancelFunc
 	warnings     *loggers.Limiter
@@ -103,6 +104,7 @@ type counters struct {
 // New returns a manager. It starts nothing.
 func New(o Options) *Manager {
 	m := &Manager{o: o, warnings: loggers.NewLimiter(10, 0.2), sessions: map[sessionKey]*Session{}, queues: map[sharestate.Key]*queue{}}
+	m.logs = wholelog.OrLocal(o.Remote)
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	for i := range m.lanes {
 		m.lanes[i] = coordinator.NewOutbox(o.Clock, m.connect, shipAll)

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/vfs"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/share"
 )
 
@@ -32,7 +32,7 @@ type Row struct {
 	ID      image.PartitionID
 	Err     error // only without records
 	Regions []vfs.Region
-	Held    int64 // the memory that Regions keep alive; see reader.Held
+	Held    int64 // the memory that Regions keep alive; see wholelog.Held
 	claim   share.Claim
 	// Where the records were acquired; nil without records.
 	queue *queue
@@ -143,7 +143,7 @@ func (f *fetch) visit(sl *slot) {
 	row.Err = f.acquire(sl, &row)
 	// An error that the client knows does not end the wait for other partitions.
 	f.urgent = f.urgent || row.Err != nil && !sl.failing
-	sl.failing, f.storeFailed = row.Err != nil, f.storeFailed || reader.Unavailable(row.Err)
+	sl.failing, f.storeFailed = row.Err != nil, f.storeFailed || wholelog.Unavailable(row.Err)
 	if len(row.Regions) > 0 {
 		row.Err = nil // the records are locked for this member, and the next fetch meets the error again
 	}

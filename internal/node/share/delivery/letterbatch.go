@@ -83,7 +83,7 @@ func (b *letterBuilder) copyRecords() error {
 		b.addEmptyBelow(query.Last+1, causeDeleted)
 		return nil
 	}
-	read, infos, err := b.s.q.m.o.Remote.ReadBatches(r, r.Status().LeaderEpoch, query, nil)
+	read, infos, err := b.s.q.m.logs.ReadBatches(r, r.Status().LeaderEpoch, query, nil)
 	if err != nil {
 		return err
 	}

@@ -5,11 +5,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/notice"
 	"weir/internal/common/base/vfs"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/share"
 	"weir/internal/node/storage"
 )
@@ -30,7 +30,7 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 			return false, err
 		}
 		var read storage.ReadResult
-		read, q.infos, err = q.m.o.Remote.ReadBatches(q.replica, q.replica.Status().LeaderEpoch, query, q.infos)
+		read, q.infos, err = q.m.logs.ReadBatches(q.replica, q.replica.Status().LeaderEpoch, query, q.infos)
 		if _, moved := errors.AsType[*partition.EpochError](err); moved || !q.leads() {
 			read.Release()
 			continue // the next plan finds out whether the leadership lasts
@@ -38,7 +38,7 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 		if _, overtaken := errors.AsType[*storage.OutOfRangeError](err); overtaken {
 			continue // the log start has moved
 		}
-		if errors.Is(err, reader.ErrPending) {
+		if errors.Is(err, wholelog.ErrPending) {
 			return false, nil // the replica announces the records
 		}
 		if err != nil {
@@ -63,7 +63,7 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 		}
 		q.mu.Unlock()
 		if added := q.addRegions(row, read.Regions[0].File); added > 0 {
-			held := reader.Held(read.Regions)
+			held := wholelog.Held(read.Regions)
 			f.size, f.held, row.Held = f.size+added, f.held+held, row.Held+held
 		}
 		read.Release()

@@ -9,13 +9,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/addon/tier/reader"
 	"weir/internal/common/base/backoff"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/escape"
 	"weir/internal/common/base/notice"
 	"weir/internal/node/coordinator/sharestate"
 	"weir/internal/node/replication/partition"
+	"weir/internal/node/replication/wholelog"
 	"weir/internal/node/share"
 )
 
@@ -161,14 +161,14 @@ func (q *queue) makeCore(stored sharestate.Result) (*share.Partition, error) {
 // resetOffset applies share.auto.offset.reset.
 func (q *queue) resetOffset() (int64, error) {
 	if q.settings.Reset == resetEarliest {
-		return reader.LogStart(q.replica)
+		return wholelog.LogStart(q.replica)
 	}
 	latest, err := q.replica.Latest(q.epoch.Load(), partition.ReadUncommitted)
 	if err != nil || q.settings.Reset == resetLatest {
 		return latest, err
 	}
 	since := max(q.m.o.Clock.Now().UnixMilli()-q.settings.ResetAge.Milliseconds(), 0)
-	t, found, err := q.m.o.Remote.OffsetForTimestamp(q.ctx, q.replica, since, q.epoch.Load(), partition.ReadUncommitted)
+	t, found, err := q.m.logs.OffsetForTimestamp(q.ctx, q.replica, since, q.epoch.Load(), partition.ReadUncommitted)
 	if found {
 		return t.Offset, nil
 	}
@@ -269,7 +269,8 @@ func superseded(err error) bool {
 
 // clientError returns what a member is told of a failed load or write.
 func clientError(err error) error {
-	if _, early := errors.AsType[*partition.OffsetNotAvailableError](err); early || reader.Unavailable(err) || errors.Is(err, context.Canceled) {
+	_, early := errors.AsType[*partition.OffsetNotAvailableError](err)
+	if early || wholelog.Unavailable(err) || errors.Is(err, context.Canceled) {
 		return kerr.CoordinatorNotAvailable
 	}
 	e, ok := errors.AsType[*storeError](err)
