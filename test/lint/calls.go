@@ -8,8 +8,8 @@ import (
 
 // zone is how strict the rules are for a file.
 type zone struct {
-	core   bool // tier 2: pure
-	below  bool // tiers 0 to 3: clock, dice and disk are handed in
+	core   bool // layer 2: pure
+	below  bool // layers 0 to 3: clock, dice and disk are handed in
 	ground bool // clock, rng, vfs: they are the clock, the dice, the disk
 	prints bool // commands: may print, and end the process
 	mute   bool // admin: returns results, and reports events through callbacks
@@ -23,8 +23,8 @@ func zoneOf(f *goFile, layers map[string]layer) zone {
 	z.mute = inside && !f.test && family(pkg) == "ops/admin" &&
 		f.name != "internal/ops/admin/client/sasl.go" // it has the log of logins and key stores
 	if l, ok := layerOf(layers, pkg); inside && ok {
-		z.core = l.tier == 2
-		z.below = l.tier <= 3 && pkg != "common/protocol/records/gen"
+		z.core = l.number == 2
+		z.below = l.number <= 3 && pkg != "common/protocol/records/gen"
 		z.ground = pkg == "common/base/clock" || pkg == "common/base/rng" || pkg == "common/base/vfs"
 	}
 	return z

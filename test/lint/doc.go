@@ -1,7 +1,8 @@
 // Package lint holds the rules of the architecture as tests: `go test ./test/lint` fails when a file breaks one,
 // and says what to do instead.
 //
-//	layers.go    who may import whom: layers.txt lists every package with its tier and its arrows
+//	layers.go    who may import whom: layers.txt lists every package with its layer and its arrows
+//	edges.go     which of the four folders of internal/ may import which
 //	calls.go     what pure cores, runtimes and tests must not call: clocks, dice, files, goroutines, sleeps
 //	settings.go  package broker looks up no key, and cores do not import config
 //	meanings.go  Weir's own names on the wire come from package meaning, and no code searches a message

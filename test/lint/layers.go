@@ -13,7 +13,7 @@ var layersText string
 
 // layer is one line of layers.txt.
 type layer struct {
-	tier      int
+	number    int
 	arrows    []string
 	testsOnly []string
 }
@@ -30,16 +30,16 @@ func parseLayers(text string) (map[string]layer, error) {
 		line, arrows, _ := strings.Cut(line, "->")
 		f := strings.Fields(line)
 		if len(f) != 2 {
-			return nil, fmt.Errorf("layers.txt:%d: want: tier package [-> packages] [=> packages]", i+1)
+			return nil, fmt.Errorf("layers.txt:%d: want: layer package [-> packages] [=> packages]", i+1)
 		}
-		tier, err := strconv.Atoi(f[0])
+		number, err := strconv.Atoi(f[0])
 		if err != nil {
-			return nil, fmt.Errorf("layers.txt:%d: tier %q: %w", i+1, f[0], err)
+			return nil, fmt.Errorf("layers.txt:%d: layer %q: %w", i+1, f[0], err)
 		}
 		if _, twice := layers[f[1]]; twice {
 			return nil, fmt.Errorf("layers.txt:%d: %s stands twice", i+1, f[1])
 		}
-		layers[f[1]] = layer{tier: tier, arrows: strings.Fields(arrows), testsOnly: strings.Fields(testsOnly)}
+		layers[f[1]] = layer{number: number, arrows: strings.Fields(arrows), testsOnly: strings.Fields(testsOnly)}
 	}
 	return layers, nil
 }
@@ -74,7 +74,7 @@ func checkLayers(t *tree, layers map[string]layer) []Problem {
 		l, ok := layerOf(layers, from)
 		if !ok {
 			out = append(out, f.problem(f.ast.Package,
-				"package %s has no line in test/lint/layers.txt; add one with its tier", from)...)
+				"package %s has no line in test/lint/layers.txt; add one with its layer", from)...)
 			continue
 		}
 		for _, spec := range f.ast.Imports {
@@ -97,15 +97,17 @@ func (l layer) forbids(layers map[string]layer, from, to string, test bool) stri
 	case related && from != to && family(to) == "ops/tool":
 		return fmt.Sprintf("%s must not import %s: commands do not import each other; move what they share to "+
 			"internal/ops/admin, or to internal/ops/tool/internal if it is flags or output", from, to)
-	case related, target.tier < l.tier && ok, slices.Contains(l.arrows, family(to)), test && slices.Contains(l.testsOnly, family(to)):
+	case related, target.number < l.number && ok, slices.Contains(l.arrows, family(to)),
+		test && slices.Contains(l.testsOnly, family(to)):
 		return ""
 	case !ok:
-		return fmt.Sprintf("%s is not in test/lint/layers.txt; add a line with its tier", to)
-	case target.tier > l.tier:
-		return fmt.Sprintf("%s (tier %d) must not import %s (tier %d): imports go down; let the upper package pass in what is needed, as a value or a small interface declared here", from, l.tier, to, target.tier)
+		return fmt.Sprintf("%s is not in test/lint/layers.txt; add a line with its layer", to)
+	case target.number > l.number:
+		return fmt.Sprintf("%s (layer %d) must not import %s (layer %d): imports go down; let the upper package "+
+			"pass in what is needed, as a value or a small interface declared here", from, l.number, to, target.number)
 	}
-	return fmt.Sprintf("%s must not import %s of its own tier %d: declare a small interface for what is needed, "+
-		"or, when the direction is right for good, add the arrow in test/lint/layers.txt", from, to, l.tier)
+	return fmt.Sprintf("%s must not import %s of its own layer %d: declare a small interface for what is needed, "+
+		"or, when the direction is right for good, add the arrow in test/lint/layers.txt", from, to, l.number)
 }
 
 // importRule lists the folders that may import a module, and says why others may not.

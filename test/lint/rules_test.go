@@ -58,12 +58,12 @@ func TestLayerRule(t *testing.T) {
 	}
 	for _, b := range []broken{
 		{"down and by the arrow", one("internal/mid/a.go", src("low", "peer")), nil},
-		{"up", one("internal/mid/a.go", src("top")), []string{"internal/mid/a.go:2 must not import top (tier 2): imports go down"}},
-		{"sideways", one("internal/peer/a.go", src("mid")), []string{"internal/peer/a.go:2 of its own tier"}},
+		{"up", one("internal/mid/a.go", src("top")), []string{"internal/mid/a.go:2 top (layer 2): imports go down"}},
+		{"sideways", one("internal/peer/a.go", src("mid")), []string{"internal/peer/a.go:2 of its own layer"}},
 		{"tests too", one("internal/mid/a_test.go", src("top")), []string{"internal/mid/a_test.go:2 imports go down"}},
 		{"what only tests may", one("internal/mid/a_test.go", src("aide")), nil},
-		{"and code may not", one("internal/mid/a.go", src("aide")), []string{"internal/mid/a.go:2 of its own tier"}},
-		{"no line", one("internal/new/a.go", src()), []string{"internal/new/a.go:1 add one with its tier"}},
+		{"and code may not", one("internal/mid/a.go", src("aide")), []string{"internal/mid/a.go:2 of its own layer"}},
+		{"no line", one("internal/new/a.go", src()), []string{"internal/new/a.go:1 add one with its layer"}},
 		{"import of no line", one("internal/top/a.go", src("new")), []string{"internal/top/a.go:2 add a line"}},
 		{"outside", one("cmd/weir/main.go", src("top", "low")), nil},
 		{"an exception with a reason", one("internal/mid/a.go", "package x\n// lint: until the two are merged next week\nimport _ \"weir/internal/top\"\n"), nil},
