@@ -22,8 +22,8 @@ type Topic struct {
 
 	// CleanupSuspended stops retention and compaction: a stored value that governs them is invalid.
 	CleanupSuspended bool
-	// Mirrored stops retention, but not local retention: the log start follows that of another cluster.
-	Mirrored bool
+	// IsCopy stops retention, but not local retention: the log start follows that of a source outside the cluster.
+	IsCopy bool
 	// HoldsTombstones keeps tombstones and markers beyond their delete horizons, until a restore is finished.
 	HoldsTombstones bool
 

@@ -13,7 +13,7 @@ import (
 // versions 0–3; v2 flexible. The error message of v3 is always null: Apache Kafka sets it only when a plug-in for
 // topology descriptions fails.
 type DeleteGroups struct {
-	Groups Registry
+	Groups GroupAdmin
 	Clock  clock.Clock
 }
 

@@ -15,7 +15,7 @@ import (
 //
 // A group that waits for a rebalance is told of in the log, with the members that
 // are missing and since when.
-type DescribeGroups struct{ Groups Registry }
+type DescribeGroups struct{ Groups GroupAdmin }
 
 // Key is DescribeGroups.
 func (*DescribeGroups) Key() kmsg.Key { return kmsg.DescribeGroups }

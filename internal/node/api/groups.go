@@ -28,8 +28,8 @@ type Offsets interface {
 	DeleteOffsets(ctx context.Context, q *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse
 }
 
-// Registry is the groups themselves, at the coordinator.
-type Registry interface {
+// GroupAdmin is the groups themselves, at the coordinator.
+type GroupAdmin interface {
 	Describe(ctx context.Context, id string, version int16) kmsg.DescribeGroupsResponseGroup
 	List(ctx context.Context, states, types []string) ([]kmsg.ListGroupsResponseGroup, *kerr.Error)
 	Delete(ctx context.Context, id string) *kerr.Error
@@ -41,7 +41,7 @@ type Groups interface {
 	Consumers
 	StreamsGroups
 	Offsets
-	Registry
+	GroupAdmin
 	TxnCommit(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, verify bool) *kmsg.TxnOffsetCommitResponse
 	// Partition is the partition of __consumer_offsets that a group belongs to.
 	Partition(id string) int32

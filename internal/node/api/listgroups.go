@@ -12,7 +12,7 @@ import (
 // ListGroups lists the groups that this broker coordinates (API key 16), versions 0–5.
 //
 //	v4  by state (KIP-518); v5 by type (KIP-848)
-type ListGroups struct{ Groups Registry }
+type ListGroups struct{ Groups GroupAdmin }
 
 // maxStateFilters limits the states and types that each group or transaction is compared with. About a dozen exist.
 const maxStateFilters = 100

@@ -130,7 +130,7 @@ func (h *AlterConfigs) checkProtectedIn(img *image.Image, c *Call, r configResou
 	switch {
 	case after == nil, isTopic && !exists:
 	case isTopic && !c.permits(kmsg.ACLOperationAlterConfigs, kmsg.ACLResourceTypeTopic, r.name):
-	case isTopic && !img.MirrorOf(r.name).Writable():
+	case isTopic && img.IsCopy(r.name):
 		if h.OnController && (h.API == kmsg.AlterConfigs || !c.isBroker()) {
 			err = policy.CheckMirrorSettings(img, r.name, after)
 		}

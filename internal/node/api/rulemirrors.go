@@ -33,7 +33,7 @@ func (c *Call) checkCreateTopic(t *kmsg.CreateTopicsRequestTopic) error {
 func (c *Call) isLinkWork(committed func() *image.Image, q *kmsg.IncrementalAlterConfigsRequestResource) bool {
 	if q.ResourceType == kmsg.ConfigResourceTypeTopic {
 		allowedAnyway := c.delegated || c.permits(kmsg.ACLOperationAlterConfigs, kmsg.ACLResourceTypeTopic, q.ResourceName)
-		return !allowedAnyway && c.isBroker() && !committed().MirrorOf(q.ResourceName).Writable()
+		return !allowedAnyway && c.isBroker() && committed().IsCopy(q.ResourceName)
 	}
 	_, only := mirrorEdits(q)
 	return only && c.isBroker()

@@ -383,3 +383,9 @@ func (s *proposals) alterRequest(list []proposed) *kmsg.AlterPartitionRequest {
 	req.Topics = rows.Topics
 	return req
 }
+
+// inISRAt reports whether the image has this replica in the ISR during a leader epoch.
+func (m *Manager) inISRAt(r *partition.Replica, leaderEpoch int32) bool {
+	p := m.image.Load().Partition(replicaKey(r))
+	return p != nil && p.LeaderEpoch == leaderEpoch && slices.Contains(p.ISR, m.o.NodeID)
+}

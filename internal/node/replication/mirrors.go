@@ -3,8 +3,8 @@ package replication
 import (
 	"errors"
 	"fmt"
-	"slices"
 
+	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/mirror"
 	"weir/internal/node/replication/mirrored"
 	"weir/internal/node/replication/partition"
@@ -55,16 +55,45 @@ func (b *workBatch) abortLeftovers(r *partition.Replica) {
 	}
 }
 
-// inISRAt reports whether the image has this replica in the ISR during a leader epoch.
-func (m *Manager) inISRAt(r *partition.Replica, leaderEpoch int32) bool {
-	p := m.image.Load().Partition(replicaKey(r))
-	return p != nil && p.LeaderEpoch == leaderEpoch && slices.Contains(p.ISR, m.o.NodeID)
-}
-
 // trimProducers expires a mirror's producers ahead of the periodic check. A first copy meets the producers of weeks within minutes,
 // and they would use up weir.producer.ids.max.
 func (d *disk) trimProducers(r *partition.Replica) {
 	if !mirrored.Of(r).Topic().Writable() {
 		mirrored.Of(r).TrimProducers(d.m.DeletionTime(), d.m.Effective().Long("producer.id.expiration.ms"))
 	}
+}
+
+// MirrorFailedOver reports which transactions a failover has aborted in the partitions of a topic that this broker
+// leads, so that a repeated command can still list them. It leaves out a partition whose local log no longer
+// shows that.
+func (m *Manager) MirrorFailedOver(topic uuid.UUID) (list []mirror.Status) {
+	img := m.image.Load()
+	if img == nil {
+		return nil
+	}
+	state := img.Mirrors().Topic(topic)
+	t, ok := img.TopicByID(topic)
+	if !ok || state == nil || state.State != mirror.Ended || state.How != mirror.Failover {
+		return nil
+	}
+	for id, p := range t.Partitions() {
+		r, err := m.Replica(topic, id)
+		if err != nil || p.Leader != m.o.NodeID || int(id) >= len(state.Cuts) ||
+			r.Log().LocalStart() > state.Cuts[id].Offset {
+			continue
+		}
+		status := mirror.Status{
+			Topic: t.Name, TopicID: topic, Partition: id, LeaderEpoch: p.LeaderEpoch,
+			Counter: state.Counter, State: state.State,
+			End: state.Cuts[id].Offset, SourceStart: -1, SourceEnd: -1, ContactAgeMs: -1, LagMs: -1,
+		}
+		status.Open, err = mirrored.Of(r).AbortedAtCut()
+		if err != nil {
+			message := "cannot list the aborted transactions: " + err.Error()
+			status.Retry = mirror.Problem{Cause: mirror.Failed, Message: message}
+		}
+		status.Done = err == nil
+		list = append(list, status)
+	}
+	return list
 }

@@ -9,7 +9,7 @@
 //	  batch.go, place.go ─▶ storage/dirs (create, delete), partition.Replica (Lead, Follow, Retire, SetConfig)
 //	                    ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
 //	                    ├─▶ package fetch: which leader to copy each partition from
-//	                    └─▶ mirrors.go, reverse.go: the records that a mirror drops before it takes a role
+//	                    └─▶ mirror*.go ─▶ package mirrored: how a mirror differs from a follower
 //	  upkeep.go: flushes, retention and checkpoints; shortage.go: early retention
 //	  runaways.go ─▶ package runaway: which topics a nearly full disk refuses
 //	  isr.go: ISR changes, to the controller
@@ -444,7 +444,7 @@ func (v *view) topicConfig(topic string, logger *slog.Logger) *config.Topic {
 			"fix", config.SafeStateSettings(topic))
 	}
 	c.Requirement = config.ReadRequirement(topic, overrides)
-	c.Mirrored = !img.MirrorOf(topic).Writable()
+	c.IsCopy = img.IsCopy(topic)
 	c.HoldsTombstones = img.HoldsTombstones(topic)
 	if c.CleanupSuspended {
 		notice.Report(logger, notice.CleanupSuspended, topic)

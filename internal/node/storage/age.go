@@ -109,7 +109,7 @@ func (l *Log) rollLate(nowMs int64) error {
 // isLateLocked reports whether rollLate is due. It leaves it to reads and appends to report an unreadable segment.
 func (l *Log) isLateLocked(v *view, nowMs int64) bool {
 	cfg, active := l.cfg.Load(), v.active()
-	if !cfg.ExpiresByTime() || cfg.CleanupSuspended || cfg.Mirrored || v.activeEnd == 0 {
+	if !cfg.ExpiresByTime() || cfg.CleanupSuspended || cfg.IsCopy || v.activeEnd == 0 {
 		return false
 	}
 	predatesOpen := active.BaseOffset() < l.prefix.endAtOpen // so its creation time is unknown

@@ -259,7 +259,7 @@ func TestOnlyASegmentThatItsArrivalKeepsIsRolledLate(t *testing.T) {
 		"no limit of age":            {timestampAge: 2 * hour, change: func(c *config.Topic) { c.RetentionMs = -1 }},
 		"the policy deletes nothing": {timestampAge: 2 * hour, change: compactOnly},
 		"suspended":                  {timestampAge: 2 * hour, change: suspendCleanup},
-		"mirror":                     {timestampAge: 2 * hour, change: func(c *config.Topic) { c.Mirrored = true }},
+		"mirror":                     {timestampAge: 2 * hour, change: func(c *config.Topic) { c.IsCopy = true }},
 	} {
 		e := newEnv(t, keepAnHour)
 		now := start.Add(hour + ms - x.younger)

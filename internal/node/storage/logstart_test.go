@@ -84,7 +84,7 @@ func TestAMissingPrefixEndsNoMirroredTransaction(t *testing.T) {
 	l, err := Open(e.options())
 	check(t, err)
 	l.Start(topicConfig(), e)
-	if l.SetMirroredEnd(5); l.FirstUnstable() != 4 {
+	if l.SetCopiedEnd(5); l.FirstUnstable() != 4 {
 		t.Errorf("the first unstable offset is %d, want 4", l.FirstUnstable())
 	}
 	if check(t, l.AcceptLoss()); l.FirstUnstable() != -1 {

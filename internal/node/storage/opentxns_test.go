@@ -15,7 +15,7 @@ func TestMirroredTransactionInTheHeadStaysOpen(t *testing.T) {
 	o.Config = topicConfig()
 	e.log, err = Open(o)
 	check(t, err)
-	e.log.SetMirroredEnd(math.MaxInt64) // before Start
+	e.log.SetCopiedEnd(math.MaxInt64) // before Start
 	if e.attach(); e.log.Offsets().LastStable != 1 {
 		t.Fatalf("with its record in remote storage: %+v", e.log.Offsets())
 	}

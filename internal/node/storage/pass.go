@@ -33,7 +33,7 @@ func (c *Compaction) NewPass(from int64, pace func(bytes int) error) (*Pass, err
 			return nil, err
 		}
 	}
-	p.txns = txnScan{from: p.from, next: p.from, deleted: c.l.producers.deletedMirroredEnd(c.view)}
+	p.txns = txnScan{from: p.from, next: p.from, deleted: c.l.producers.deletedCopiedEnd(c.view)}
 	return p, nil
 }
 

@@ -22,17 +22,17 @@ type Producers struct {
 	onBaseLost   func()           // called with mu held
 
 	// Written under mu.
-	state       *producer.State
-	snapshots   snapshotFiles
-	mirroredEnd atomic.Int64 // see Log.SetMirroredEnd
-	baseLost    atomic.Bool  // see snapshotat.go
-	lacksBase   bool         // the state was rebuilt without that snapshot
+	state     *producer.State
+	snapshots snapshotFiles
+	copiedEnd atomic.Int64 // see Log.SetCopiedEnd
+	baseLost  atomic.Bool  // see snapshotat.go
+	lacksBase bool         // the state was rebuilt without that snapshot
 }
 
 // advanceLocked applies the offsets of a view that is about to be published, and returns its first unstable offset, or -1.
 func (ps *Producers) advanceLocked(v *view) int64 {
 	ps.state.Release(v.hw)
-	ps.state.EndBelow(ps.deletedMirroredEnd(v))
+	ps.state.EndBelow(ps.deletedCopiedEnd(v))
 	if offset, ok := ps.state.FirstUnstable(); ok {
 		return max(offset, v.logStart)
 	}
@@ -137,19 +137,19 @@ func (ps *Producers) OpenTransactions() ([]producer.Producer, error) {
 	return ps.state.Open()
 }
 
-// SetMirroredEnd says that the records below an offset are copies from another cluster. A transaction among them ends when its
-// last record is deleted. No coordinator is bound to write its marker, and the leader cannot be relied on for that, because
-// a replica that restarts or joins after the deletion does not know the transaction.
-func (l *Log) SetMirroredEnd(offset int64) {
+// SetCopiedEnd says that the records below an offset are copies from another cluster. A transaction among them ends
+// when its last record is deleted. No coordinator is bound to write its marker, and the leader cannot be relied on for
+// that, because a replica that restarts or joins after the deletion does not know the transaction.
+func (l *Log) SetCopiedEnd(offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.producers.mirroredEnd.Store(offset)
+	l.producers.copiedEnd.Store(offset)
 	if v := &l.draft; v.unstable >= 0 && v.gone == nil {
 		l.publishLocked()
 	}
 }
 
-// deletedMirroredEnd returns the offset below which records are mirrored and deleted. A missing prefix is not deleted.
-func (ps *Producers) deletedMirroredEnd(v *view) int64 {
-	return min(ps.mirroredEnd.Load(), v.logStart, ps.start.checkpoint.Load())
+// deletedCopiedEnd returns the offset below which records are copies and deleted. A missing prefix is not deleted.
+func (ps *Producers) deletedCopiedEnd(v *view) int64 {
+	return min(ps.copiedEnd.Load(), v.logStart, ps.start.checkpoint.Load())
 }

@@ -154,7 +154,7 @@ func (v *view) planRetention(
 	cfg *config.Topic, now retentionTimes, follows bool,
 ) (retentionPlan, *segment.Segment, error) {
 	p := retentionPlan{belowStart: v.floor(v.logStart)}
-	if !cfg.CleanupDelete || cfg.CleanupSuspended || cfg.RemoteStorage || cfg.Mirrored && !v.holdsOnlyDeleted() {
+	if !cfg.CleanupDelete || cfg.CleanupSuspended || cfg.RemoteStorage || cfg.IsCopy && !v.holdsOnlyDeleted() {
 		return p, nil, nil
 	}
 	committed := v.floor(v.hw) // how many segments lie wholly below the high watermark

@@ -94,7 +94,7 @@ func (s *Scan) verify(maxBytes int64) (searched int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	s.txns.deleted = s.l.producers.deletedMirroredEnd(v)
+	s.txns.deleted = s.l.producers.deletedCopiedEnd(v)
 	err = s.advance(v, min(s.pos+maxBytes, s.end), func(e segment.Entry) error {
 		if s.indexes != nil {
 			s.indexes.Add(e)

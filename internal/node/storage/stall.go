@@ -30,7 +30,7 @@ func (l *Log) CleanupStall(now time.Time) (Stall, bool) {
 	if v.gone != nil {
 		return Stall{}, false
 	}
-	deletes := cfg.CleanupDelete && !cfg.CleanupSuspended && !cfg.Mirrored
+	deletes := cfg.CleanupDelete && !cfg.CleanupSuspended && !cfg.IsCopy
 	active, closed := v.active().BaseOffset(), v.segments[:len(v.segments)-1]
 	switch {
 	case len(closed) == 0:

@@ -18,7 +18,7 @@ func NewPolicy(topic string, c config.Topic) Policy {
 	deletes := c.CleanupDelete && !c.CleanupSuspended
 	return Policy{
 		Expiry: lag.Expiry{
-			Known:   !c.Mirrored || !c.CleanupDelete, // a mirror loses its records when its source deletes them
+			Known:   !c.IsCopy || !c.CleanupDelete, // a mirror loses its records when its source deletes them
 			Deletes: deletes, Ms: c.RetentionMs, Bytes: c.RetentionBytes,
 		},
 		Compacted: c.CleanupCompact, Tiered: c.RemoteStorage,

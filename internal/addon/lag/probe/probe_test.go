@@ -235,7 +235,7 @@ func TestPolicyHasNoDeadlineThatLogsIgnore(t *testing.T) {
 	} {
 		policy := NewPolicy(c.topic, config.Topic{
 			CleanupDelete: true, RetentionMs: 1000, RetentionBytes: -1,
-			CleanupSuspended: c.suspended, Mirrored: c.mirrored,
+			CleanupSuspended: c.suspended, IsCopy: c.mirrored,
 		})
 		if got := lag.Measure(backlog, policy.Expiry, nowMs).Deadline; got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.topic, got, c.want)

@@ -141,7 +141,7 @@ func limitsOf(e *config.Effective) limits {
 
 // retentionOf returns no limits unless the topic's settings are known and allow deletion.
 func retentionOf(c *config.Topic) tier.Limits {
-	if !c.CleanupDelete || c.CleanupSuspended || c.Mirrored {
+	if !c.CleanupDelete || c.CleanupSuspended || c.IsCopy {
 		return tier.Limits{Ms: -1, Bytes: -1}
 	}
 	return tier.Limits{Ms: c.RetentionMs, Bytes: c.RetentionBytes}

@@ -146,7 +146,7 @@ func hasReached(states []*group.State, c *metrics.Commit, offset int64) bool {
 func ResolveTopic(img *image.Image, settings *config.Effective, topic string) *config.Topic {
 	overrides, _ := policy.Inherit(img, settings).ApplyFloors(img, topic)
 	c, _ := settings.StoredTopic(overrides) // the replicas log invalid settings
-	c.Mirrored = !img.MirrorOf(topic).Writable()
+	c.IsCopy = img.IsCopy(topic)
 	return c
 }
 

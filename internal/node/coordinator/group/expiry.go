@@ -42,11 +42,7 @@ func (c *Core) expireOffsetsOf(s Step, g offsetOwner, r *Result) (left bool) {
 			left = true
 			continue
 		}
-		if m := mirrorOf(s.Image, tp.Topic); !m.Writable() {
-			base = max(base, o.CommitMs)
-		} else if m != nil { // most consumers move to a mirror when it ends, so the retention counts from then
-			base = max(base, m.EndedMs)
-		}
+		base = max(base, earliestRetentionStartMs(s.Image, tp.Topic, o.CommitMs))
 		remaining := retention - (now - base)
 		if now < base { // the difference must not overflow
 			remaining = retention

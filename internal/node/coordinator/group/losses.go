@@ -69,7 +69,7 @@ func (s Step) backdateLateCommit(o *Offset, partition int32, sinceMs int64) {
 	}
 	losses := s.Image.Losses(image.PartitionID{Topic: o.TopicID, Partition: partition})
 	for _, loss := range losses.Since(max(sinceMs, o.CommitMs-lateCommitWindow.Milliseconds())) {
-		if o.LeaderEpoch < loss.Epoch && s.Image.Mirrors().Topic(o.TopicID).Writable() {
+		if o.LeaderEpoch < loss.Epoch && !s.Image.IsCopyByID(o.TopicID) {
 			o.CommitMs = loss.TimeMs
 			return
 		}
@@ -77,7 +77,7 @@ func (s Step) backdateLateCommit(o *Offset, partition int32, sinceMs int64) {
 }
 
 // reconcile returns the offset as it must be after the losses since its commit. That is o itself if there were none, and nil while
-// the log's end is unknown. A mirror copies lost records again, so its offsets stay right.
+// the log's end is unknown. A copy gets lost records from its source again, so its offsets stay right.
 func (o *Offset) reconcile(img *image.Image, tp checkpoint.TopicPartition, logEnd LogEnd) *Offset {
 	t, exists := img.Topic(tp.Topic)
 	if !exists || o.orphaned(img) {
@@ -85,7 +85,7 @@ func (o *Offset) reconcile(img *image.Image, tp checkpoint.TopicPartition, logEn
 	}
 	id := image.PartitionID{Topic: t.ID, Partition: tp.Partition}
 	losses := img.Losses(id).Since(o.CommitMs)
-	if len(losses) == 0 || !img.Mirrors().Topic(t.ID).Writable() {
+	if len(losses) == 0 || img.IsCopyByID(t.ID) {
 		return o
 	}
 	end, known := logEnd(id, losses)

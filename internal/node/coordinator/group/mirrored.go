@@ -1,6 +1,8 @@
 package group
 
 import (
+	"math"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -150,6 +152,17 @@ func checkMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State) *kerr.Err
 		}
 	}
 	return nil
+}
+
+// earliestRetentionStartMs returns the time from which the retention of an offset counts at the earliest.
+func earliestRetentionStartMs(img *image.Image, topic string, commitMs int64) int64 {
+	switch m := mirrorOf(img, topic); {
+	case m == nil:
+		return math.MinInt64
+	case m.Writable(): // most consumers move to a mirror when it ends
+		return m.EndedMs
+	}
+	return commitMs
 }
 
 // mirrorOf returns the state of a topic that is or was a mirror, or nil. img may be nil.

@@ -77,9 +77,9 @@ func (s Step) hasPosition(id string, t *image.Topic) bool {
 	return s.commitsTo(id, t)
 }
 
-// commitsTo reports whether a group keeps offsets of its own for a topic. Those in a mirror may be the link's.
+// commitsTo reports whether a group keeps offsets of its own for a topic. Those in a copy may be the source's.
 func (s Step) commitsTo(group string, t *image.Topic) bool {
-	if !s.Image.Mirrors().Topic(t.ID).Writable() {
+	if s.Image.IsCopyByID(t.ID) {
 		return false
 	}
 	for o := range s.State.listCommits(group, t.Name) {

@@ -101,11 +101,11 @@ func (c *Core) checkKeptPosition(s Step, generation int32, key OffsetKey, o *Off
 	}
 }
 
-// findFormer returns the topic that t has replaced under a group, or nil. A mirror or a restored topic replaces none,
+// findFormer returns the topic that t has replaced under a group, or nil. A copy from another cluster replaces none,
 // because it has the old records again.
 func (c *Core) findFormer(s Step, group string, t *image.Topic) *formerTopic {
 	former := c.soft.former[group][t.Name]
-	if former == nil || former.id == t.ID || s.Now.After(former.expires) || s.Image.Mirrors().Topic(t.ID) != nil {
+	if former == nil || former.id == t.ID || s.Now.After(former.expires) || s.Image.IsOrWasCopy(t.ID) {
 		return nil
 	}
 	return former

@@ -132,9 +132,9 @@ func (ts *topicStarts) remove(isOver func(start) bool) {
 	}
 }
 
-// isVoid reports whether a created topic has turned out to be a mirror or a restored topic, whose records are old.
+// isVoid reports whether a created topic has turned out to be a copy, whose records are old.
 func (ts *topicStarts) isVoid(img *image.Image, topic uuid.UUID) bool {
-	return ts.isCreated && img.Mirrors().Topic(topic) != nil
+	return ts.isCreated && img.IsOrWasCopy(topic)
 }
 
 // findStart returns the offset of a start that is not stored.

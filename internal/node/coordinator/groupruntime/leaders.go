@@ -22,7 +22,7 @@ func chooseLogEnd(p *image.Partition) int32 { return p.LeaderEpoch }
 type epochTopics = wire.ByTopic[kmsg.OffsetForLeaderEpochRequestTopic]
 
 // askLeaders returns where a leader epoch ends in some partitions, as far as their leaders respond. It leaves out
-// mirrors.
+// copies.
 func (o *Options) askLeaders(
 	ctx context.Context, img *image.Image, ids []image.PartitionID, epoch func(*image.Partition) int32,
 ) map[image.PartitionID]int64 {
@@ -30,7 +30,7 @@ func (o *Options) askLeaders(
 	requests := map[int32]*epochTopics{}
 	for _, id := range slices.Compact(ids) {
 		p := img.Partition(id)
-		if p == nil || p.Leader == image.NoLeader || !img.Mirrors().Topic(id.Topic).Writable() {
+		if p == nil || p.Leader == image.NoLeader || img.IsCopyByID(id.Topic) {
 			continue
 		}
 		if requests[p.Leader] == nil {

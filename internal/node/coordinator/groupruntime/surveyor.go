@@ -55,7 +55,7 @@ func (s *surveyor) findEmpty(ctx context.Context, partitions []image.PartitionID
 	var written []image.PartitionID
 	for _, id := range partitions {
 		switch end, isAnswered := ends[id]; {
-		case !img.Mirrors().Topic(id.Topic).Writable(): // the link may yet copy old records
+		case img.IsCopyByID(id.Topic): // old records may yet arrive
 			results[id] = group.HasRecords
 		case isAnswered && end == 0:
 			results[id] = 0

@@ -15,7 +15,6 @@ import (
 	"weir/internal/node/coordinator"
 	"weir/internal/node/coordinator/txn"
 	"weir/internal/node/metadata/image"
-	"weir/internal/node/replication/mirrored"
 	"weir/internal/node/replication/partition"
 	"weir/internal/node/storage/checkpoint"
 	"weir/internal/node/storage/producer"
@@ -141,7 +140,7 @@ func (h *resolver) listSuspects(done map[image.PartitionID]*check) (suspects []s
 	for _, id := range slices.SortedFunc(maps.Keys(done), image.PartitionID.Compare) {
 		c := done[id]
 		r, err := h.c.o.Leaders.Replica(id)
-		if err != nil || !r.Status().Leading || !mirrored.Of(r).Topic().Writable() { // the next leader checks them, or the mirror's source
+		if err != nil || !r.Status().Leading || r.IsCopy() { // the next leader checks them, or the copy's source
 			continue
 		}
 		epoch, end := r.Status().LeaderEpoch, r.Log().LogEnd()

@@ -2,17 +2,13 @@ package controller
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/common/base/meaning"
 	"weir/internal/common/config"
-	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/controller/placement"
 	"weir/internal/node/metadata/footprint"
 	"weir/internal/node/metadata/image"
-	"weir/internal/node/metadata/mirror"
 )
 
 // freeMemory is the memory that the nodes have left for one topic. The zero value has no limit.
@@ -29,21 +25,14 @@ func measureMemory(s Step, img *image.Image) freeMemory {
 	return freeMemory{nodes: footprint.ListLimited(img, s.Quorum.Voters)}
 }
 
-// measureMemoryForTopic returns the memory for a new topic. mirrored is the value of mirror.CreateKey, if it has one.
-func measureMemoryForTopic(s Step, img *image.Image, name string, mirrored *string) freeMemory {
-	if IsInternal(name) || mirrored != nil && isRestore(img, *mirrored) {
+// measureMemoryForTopic returns the memory for a new topic. No limit refuses one that is restored.
+func measureMemoryForTopic(s Step, img *image.Image, name string, isRestored bool) freeMemory {
+	if IsInternal(name) || isRestored {
 		return freeMemory{}
 	}
 	r := measureMemory(s, img)
 	r.newTopics = 1
 	return r
-}
-
-// isRestore reports whether a new mirror's source is a backup. newMirror refuses an invalid value.
-func isRestore(img *image.Image, mirrored string) bool {
-	t, err := mirror.ParseCreation(uuid.Zero, mirrored)
-	link := img.Mirrors().Link(t.Link)
-	return err == nil && link != nil && strings.HasPrefix(link.SourceClusterID, meaning.BackupSourcePrefix)
 }
 
 // countGrowth returns what new partitions add.

@@ -7,10 +7,12 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/common/base/meaning"
 	"weir/internal/common/protocol/records"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/hold"
@@ -335,7 +337,7 @@ func newMirror(s Step, name string, id uuid.UUID, value string) ([]records.Versi
 
 // checkOwnPartitions refuses to give a mirror topic partitions that its source lacks.
 func checkOwnPartitions(img *image.Image, name string) *Error {
-	if !img.MirrorOf(name).Writable() {
+	if img.IsCopy(name) {
 		return refuse(kerr.PolicyViolation, "%s is a mirror, and gets its partitions from the source; add them there.", name)
 	}
 	return nil
@@ -344,7 +346,7 @@ func checkOwnPartitions(img *image.Image, name string) *Error {
 // checkOwnConfigs refuses a client's change of a config that a mirror gets from its source. The link would undo it, but not before
 // a shorter retention or a compaction had removed records.
 func checkOwnConfigs(img *image.Image, res image.Resource, changes []records.Versioned) *Error {
-	if res.Type != image.ResourceTopic || img.MirrorOf(res.Name).Writable() {
+	if res.Type != image.ResourceTopic || !img.IsCopy(res.Name) {
 		return nil
 	}
 	for _, v := range changes {
@@ -380,4 +382,25 @@ func finishDeletion(img *image.Image, resp *kmsg.DeleteTopicsResponse) Result {
 		}
 	}
 	return Result{Records: append(recs, mirrorRecords(edits)...), Response: resp, Atomic: true}
+}
+
+// isRestore reports whether a new topic is a mirror of a backup. mirrored is the value of mirror.CreateKey, if the
+// topic has one. newMirror refuses an invalid value.
+func isRestore(img *image.Image, mirrored *string) bool {
+	if mirrored == nil {
+		return false
+	}
+	t, err := mirror.ParseCreation(uuid.Zero, *mirrored)
+	link := img.Mirrors().Link(t.Link)
+	return err == nil && link != nil && strings.HasPrefix(link.SourceClusterID, meaning.BackupSourcePrefix)
+}
+
+func isCopiedByLink(s Step, res image.Resource, changes []records.Versioned) bool {
+	if s.Forwarded || res.Type != image.ResourceTopic || !s.Image.IsCopy(res.Name) {
+		return false
+	}
+	return !slices.ContainsFunc(changes, func(v records.Versioned) bool {
+		r, ok := v.Record.(*records.ConfigRecord)
+		return !ok || !mirror.FollowsSource(r.Name)
+	})
 }

@@ -103,7 +103,7 @@ func (c *Core) addPartitions(s Step, img *image.Image, rt *kmsg.CreatePartitions
 	}
 	var recs []records.Versioned
 	for i, p := range parts {
-		if img.Mirrors().Topic(t.ID) == nil { // the deleted topic of this name may have had this partition
+		if !img.IsOrWasCopy(t.ID) { // the deleted topic of this name may have had this partition
 			p.LeaderEpoch = c.soft.deleted.firstEpoch(t.Name)
 		}
 		recs = append(recs, p.Record(image.PartitionID{Topic: t.ID, Partition: have + int32(i)}, img.Features()))

@@ -8,7 +8,6 @@ import (
 
 	"weir/internal/common/protocol/records"
 	"weir/internal/node/metadata/image"
-	"weir/internal/node/metadata/mirror"
 	"weir/internal/node/metadata/policy"
 )
 
@@ -123,16 +122,6 @@ func (p *configPolicy) check(res image.Resource, values map[string]string) error
 		old[policy.Partitions], next[policy.Partitions] = int64(t.NumPartitions()), int64(t.NumPartitions())
 	}
 	return p.rules.CheckChange(res.Name, old, next)
-}
-
-func isCopiedByLink(s Step, res image.Resource, changes []records.Versioned) bool {
-	if s.Forwarded || res.Type != image.ResourceTopic || s.Image.MirrorOf(res.Name).Writable() {
-		return false
-	}
-	return !slices.ContainsFunc(changes, func(v records.Versioned) bool {
-		r, ok := v.Record.(*records.ConfigRecord)
-		return !ok || !mirror.FollowsSource(r.Name)
-	})
 }
 
 // checkPolicyKeys validates new rules, and refuses the protections that have not come through alterProtections.

@@ -157,7 +157,7 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	if err != nil {
 		return nil, none, err
 	}
-	free := measureMemoryForTopic(s, img, rt.Topic, mirrored)
+	free := measureMemoryForTopic(s, img, rt.Topic, isRestore(img, mirrored))
 	parts, err := c.newPartitions(s, img, free, rt)
 	if err != nil {
 		return nil, none, err

@@ -141,7 +141,7 @@ func PlanDeparture(img *image.Image, broker int32) []Former {
 	return listRemoved(img, res, brokerOwner+res.Name, removals)
 }
 
-// findOwner is false for a mirror, which follows its source, and for the topics whose cleanup brokers decide.
+// findOwner is false for a copy, which follows its source, and for the topics whose cleanup brokers decide.
 func findOwner(img *image.Image, res image.Resource) (string, bool) {
 	switch {
 	case res == image.Resource{Type: image.ResourceBroker}:
@@ -150,7 +150,7 @@ func findOwner(img *image.Image, res image.Resource) (string, bool) {
 		return brokerOwner + res.Name, true
 	}
 	t, exists := img.Topic(res.Name)
-	if res.Type != image.ResourceTopic || !exists || config.HoldsState(t.Name) || !img.MirrorOf(t.Name).Writable() {
+	if res.Type != image.ResourceTopic || !exists || config.HoldsState(t.Name) || img.IsCopy(t.Name) {
 		return "", false
 	}
 	return topicOwner + t.ID.String(), true

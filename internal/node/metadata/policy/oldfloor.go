@@ -22,13 +22,13 @@ func findFloorTopic(img *image.Image, key string) (*image.Topic, bool) {
 	return img.TopicByID(id)
 }
 
-// findFloor is false for a mirror, whose link sets all these keys.
+// findFloor is false for a copy, whose source sets all these keys.
 func findFloor(img *image.Image, topic string) (floor, bool) {
 	if img.Protections().Len() == 0 {
 		return floor{}, false
 	}
 	t, exists := img.Topic(topic)
-	if !exists || !img.MirrorOf(topic).Writable() {
+	if !exists || img.IsCopy(topic) {
 		return floor{}, false
 	}
 	text, _ := img.Protections().Get(FloorKey(t.ID))
@@ -54,7 +54,7 @@ func IsObsolete(img *image.Image, key, value string) bool {
 			return true
 		}
 		_, isProtected := find(img, t.Name)
-		return !isProtected || !img.MirrorOf(t.Name).Writable()
+		return !isProtected || img.IsCopy(t.Name)
 	}
 	_, isExemption := ParseExemptionKey(key)
 	return isExemption && !IsExemptionInForce(img, key, value) || strings.HasPrefix(key, meaning.CleanupDefaultsPrefix)

@@ -146,15 +146,6 @@ func MayTrim(img *image.Image, topic string) bool {
 	return !protected || p.IsPrefix && isRepartition(topic)
 }
 
-// CheckReversal refuses to turn a protected topic into a mirror. The registry's topic must follow the topics that use
-// it, so only an operator's protection holds it back.
-func CheckReversal(img *image.Image, topic string) error {
-	if p, ok := find(img, topic); ok {
-		return errors.New("A topic that becomes a mirror loses the records that its source lacks. " + p.explain(topic))
-	}
-	return nil
-}
-
 // CheckSubject refuses to delete the schemas of an existing protected topic permanently, and returns that topic.
 // It takes the texts of the subject's versions.
 func CheckSubject(img *image.Image, subject string, schemas []string) (topic string, _ error) {

@@ -35,7 +35,7 @@ func FindLastingOverrides(img *image.Image, topic string) map[string]string {
 func CheckHold(img *image.Image, key string) error {
 	id, task, _ := hold.SplitKey(key)
 	t, exists := img.TopicByID(id)
-	if !exists || hold.Decode(task).Retention == nil || !img.MirrorOf(t.Name).Writable() {
+	if !exists || hold.Decode(task).Retention == nil || img.IsCopy(t.Name) {
 		return nil
 	}
 	if reason := Explain(img, t.Name); reason != "" {

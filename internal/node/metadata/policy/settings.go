@@ -9,7 +9,6 @@ import (
 
 	"weir/internal/common/config"
 	"weir/internal/node/metadata/image"
-	"weir/internal/node/metadata/mirror"
 )
 
 const unlimited = math.MaxInt64
@@ -33,20 +32,6 @@ func CheckSettings(img *image.Image, resolve Resolve, res image.Resource, after 
 		return checkOverrides(img, resolve, res.Name, after)
 	case res.Type == image.ResourceBroker && MayProtect(img):
 		return checkDefaults(img, resolve, res.Name, after)
-	}
-	return nil
-}
-
-// CheckMirrorSettings keeps the settings that a protected mirror gets from its link, which alone may change them.
-func CheckMirrorSettings(img *image.Image, topic string, after map[string]string) error {
-	if Explain(img, topic) == "" {
-		return nil
-	}
-	before := img.Configs(image.ResourceTopic, topic)
-	for _, key := range config.Keys(config.ScopeTopic) {
-		if mirror.FollowsSource(key.Name) && before[key.Name] != after[key.Name] {
-			return errors.New(topic + " is a mirror, and gets " + key.Name + " from the source; change it there")
-		}
 	}
 	return nil
 }

@@ -1,11 +1,3 @@
-// Package mirrored holds the state of a replica whose topic is or was a mirror. Its log is an ordinary log, whose leader takes
-// batches from another cluster instead of from producers. The replica knows a Mirror only as its partition.Gate.
-//
-//	mirror.go    the state, and how far the copy is committed
-//	append.go    the append that keeps offsets
-//	gate.go      what producers and coordinators may not write, also after the mirror has ended
-//	txns.go      the transactions that the source left open
-//	reversal.go  the records to drop when a topic becomes a mirror, or after an unclean election
 package mirrored
 
 import (
@@ -59,6 +51,9 @@ type runtime struct {
 	dropped    Dropped
 	droppedFor mirror.Cut
 }
+
+// IsCopy reports whether the mirror has yet to end.
+func (m Mirror) IsCopy() bool { return !m.topic.Writable() }
 
 // IsRestoring reports whether the topic is still being copied from a backup.
 func (m Mirror) IsRestoring() bool { return m.topic.IsRestoring() }

@@ -14,6 +14,8 @@ type Gate interface {
 	AdmitDeletion() error
 	// CopiedEnd returns the offset from which no record is a copy.
 	CopiedEnd() int64
+	// IsCopy reports whether the log is still filled from the other log, and not by producers.
+	IsCopy() bool
 	// IsRestoring reports whether the log is still being filled from a backup.
 	IsRestoring() bool
 	// AdjustEpochEnd corrects the end of an epoch for a consumer, which may have learned that epoch from the other log.
@@ -42,7 +44,7 @@ func (r *Replica) SetGate(g Gate) {
 	r.role.Lock()
 	defer r.role.Unlock()
 	r.gate.Store(&g)
-	r.Log().SetMirroredEnd(r.copiedEnd())
+	r.Log().SetCopiedEnd(r.copiedEnd())
 }
 
 // Gate returns the gate, or nil.
@@ -51,6 +53,12 @@ func (r *Replica) Gate() Gate {
 		return *g
 	}
 	return nil
+}
+
+// IsCopy reports whether the log is filled from a source outside the cluster, and not by producers.
+func (r *Replica) IsCopy() bool {
+	g := r.Gate()
+	return g != nil && g.IsCopy()
 }
 
 // CheckWritable asks the leader's gate about a batch. The result holds while role is held; other callers use it to save work.

@@ -327,7 +327,7 @@ func (r *Replica) SwapLog(promote func(old *storage.Log) (*storage.Log, error)) 
 	next.SetHighWatermark(r.Log().HighWatermark())
 	next.SetConfig(r.Log().Config())
 	next.SetReplica(logOwner{r})
-	next.SetMirroredEnd(r.copiedEnd())
+	next.SetCopiedEnd(r.copiedEnd())
 	if s := r.status.Load(); s.Leading { // no batch may have told the copy of this epoch yet
 		next.AssignEpoch(s.LeaderEpoch, s.EpochStart)
 	}

@@ -150,7 +150,7 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 			}
 		}
 		if t, ok := img.TopicByID(id.Topic); ok && r.Fault.Stalls() {
-			r.SharedWriter = !img.MirrorOf(t.Name).Writable()
+			r.SharedWriter = img.IsCopy(t.Name)
 		}
 		s.Replicas = append(s.Replicas, r)
 	}

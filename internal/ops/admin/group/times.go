@@ -238,7 +238,7 @@ func parsePolicy(topic string, values client.ConfigValues) (probe.Policy, error)
 		if err := json.Unmarshal([]byte(state), &summary); err != nil {
 			return probe.Policy{Tiered: settings.RemoteStorage}, fmt.Errorf("the mirror state of %s: %w", topic, err)
 		}
-		settings.Mirrored = summary.State != mirror.Ended
+		settings.IsCopy = summary.State != mirror.Ended
 	}
 	policy := probe.NewPolicy(topic, settings)
 	if !policy.Known {
