@@ -23,15 +23,15 @@ func TestOnlyLastingErrorsAreCountedAndEachOnce(t *testing.T) {
 		kerr.InvalidTxnState:                    notice.TransactionError,
 		kerr.InvalidProducerIDMapping:           notice.TransactionalIDExpired,
 	} {
-		journal := notice.NewJournal(r.clock.Now)
+		board := notice.NewBoard(r.clock.Now)
 		req, res := &kmsg.EndTxnRequest{TransactionalID: "id"}, &kmsg.EndTxnResponse{ErrorCode: err.Code}
 		c := r.callAs("root", req)
 		c.client = nil // it is not in an Envelope
-		c.logger = journal.Attach(slog.New(slog.DiscardHandler))
+		c.logger = board.Attach(slog.New(slog.DiscardHandler))
 		table.reportResponse(c, req, res)
 		table.reportOtherError(c, req, res)
 		var got notice.Kind
-		for _, n := range journal.Notices() {
+		for _, n := range board.Notices() {
 			got += n.Kind
 		}
 		if got != want {

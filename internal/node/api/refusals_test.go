@@ -24,13 +24,13 @@ func TestGroupRefusalsBecomeNotices(t *testing.T) {
 			kerr.GroupIDNotFound: notice.GroupProtocolMismatch, kerr.UnreleasedInstanceID: notice.GroupMemberFenced,
 			kerr.InvalidRegularExpression: notice.GroupPatternInvalid, kerr.InvalidRequest: notice.GroupRequestRefused,
 		} {
-			journal, req := notice.NewJournal(r.clock.Now), key.Request()
+			board, req := notice.NewBoard(r.clock.Now), key.Request()
 			c, res := r.callAs("root", req), req.ResponseKind()
-			c.logger = journal.Attach(slog.New(slog.DiscardHandler))
+			c.logger = board.Attach(slog.New(slog.DiscardHandler))
 			reflect.ValueOf(res).Elem().FieldByName("ErrorCode").SetInt(int64(err.Code))
 			table.reportResponse(c, req, res)
 			var got notice.Kind
-			for _, n := range journal.Notices() {
+			for _, n := range board.Notices() {
 				got += n.Kind
 			}
 			if got != want {
@@ -45,19 +45,19 @@ func TestGroupRefusalsBecomeNotices(t *testing.T) {
 
 func TestNoticesShowOnlyWhatTheClientMayDescribe(t *testing.T) {
 	r := newSecuredRig(t)
-	journal := notice.NewJournal(r.clock.Now)
-	logger := journal.Attach(slog.New(slog.DiscardHandler))
+	board := notice.NewBoard(r.clock.Now)
+	logger := board.Attach(slog.New(slog.DiscardHandler))
 	for _, kind := range notice.Kinds() {
 		notice.Report(logger, kind, hiddenName)
 	}
 	notice.Report(logger, notice.GroupCommitRefused, "g", "topic", hiddenName)
 	r.grants.allow("ann", "DESCRIBE_CONFIGS CLUSTER", "DESCRIBE GROUP g")
-	got := r.callAs("ann", kmsg.DescribeConfigs.Request()).VisibleNotices(journal.Notices())
+	got := r.callAs("ann", kmsg.DescribeConfigs.Request()).VisibleNotices(board.Notices())
 	if len(got) != 1 || got[0].Subject != "g" || len(got[0].Details) != 0 {
 		t.Errorf("ann sees %+v", got)
 	}
 	root := r.callAs("root", kmsg.DescribeConfigs.Request())
-	if got, all := root.VisibleNotices(journal.Notices()), journal.Notices(); len(got) != len(all) {
+	if got, all := root.VisibleNotices(board.Notices()), board.Notices(); len(got) != len(all) {
 		t.Errorf("root sees %d of %d", len(got), len(all))
 	}
 }

@@ -92,7 +92,7 @@ type shareRig struct {
 	table   *Table
 	grants  *grants // nil: no authorizer
 	quotas  *clients.Quotas
-	notices *notice.Journal
+	notices *notice.Board
 }
 
 func newShareRig(t *testing.T, partitions int32) *shareRig {
@@ -106,7 +106,7 @@ func shareRigOn(base *rig) *shareRig {
 	level := records.NewFeatureLevelRecord()
 	level.Name, level.FeatureLevel = image.FeatureShare, 1
 	r.change(records.Versioned{Record: &level})
-	r.notices = notice.NewJournal(r.clock.Now)
+	r.notices = notice.NewBoard(r.clock.Now)
 	logger := r.notices.Attach(slog.New(slog.DiscardHandler))
 	r.node = &Node{Images: r.images, Replicas: r.replicas, Clock: r.clock, FetchMaxBytes: 1 << 20, Delivery: delivery.New(delivery.Options{
 		Store: r.store, Image: r.images.Image, Config: brokerConfigs(t, nil).Effective, MaxSessions: 3, Clock: r.clock, Logger: logger,

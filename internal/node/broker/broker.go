@@ -96,7 +96,7 @@ type Broker struct {
 	buffers *batch.Pool
 	windows *window.Budget // shared by everything that fetches from other nodes
 	limits  *limit.Set
-	notices *notice.Journal
+	notices *notice.Board
 	state   stateLimits
 
 	cleaner    *cleaner.Cleaner
@@ -170,7 +170,7 @@ func (b *Broker) image() *image.Image { return b.quorum.Images().Image() }
 func newBroker(o Options) *Broker {
 	o.Environment = o.withDefaults()
 	b := &Broker{
-		o: o, clock: o.Clock, notices: notice.NewJournal(o.Clock.Now), buffers: new(batch.Pool), lastEpoch: -1,
+		o: o, clock: o.Clock, notices: notice.NewBoard(o.Clock.Now), buffers: new(batch.Pool), lastEpoch: -1,
 	}
 	b.tuning = adjust(b, Tuning{ClockCheck: time.Second, ReserveBytes: 1 << 20, RedirectProducers: 2 * time.Second})
 	b.fileConfig = config.NewEffective(o.Static, nil, nil)

@@ -27,8 +27,8 @@ func TestNewLeaderReportsWhatIsLost(t *testing.T) {
 		"clean election":       {dirA, []int32{self, 2}, false, 0, ""},
 	} {
 		e := newEnv(t)
-		journal := notice.NewJournal(e.clock.Now)
-		e.o.Logger = journal.Attach(slog.New(slog.DiscardHandler))
+		board := notice.NewBoard(e.clock.Now)
+		e.o.Logger = board.Attach(slog.New(slog.DiscardHandler))
 		p := part(t1, 0, -1, 1, c.dir, c.replicas...).(*records.PartitionRecord)
 		p.ISR = nil
 		e.replay(topic("t", t1), p)
@@ -42,7 +42,7 @@ func TestNewLeaderReportsWhatIsLost(t *testing.T) {
 		}
 		elect(self, self)
 		var got notice.Kind
-		for _, n := range journal.Notices() {
+		for _, n := range board.Notices() {
 			got += n.Kind
 		}
 		if got != c.want {
@@ -53,27 +53,27 @@ func TestNewLeaderReportsWhatIsLost(t *testing.T) {
 
 func TestSuspendedCleanupIsReportedUntilItResumes(t *testing.T) {
 	e := newEnv(t)
-	journal := notice.NewJournal(e.clock.Now)
-	e.o.Logger = journal.Attach(slog.New(slog.DiscardHandler))
+	board := notice.NewBoard(e.clock.Now)
+	e.o.Logger = board.Attach(slog.New(slog.DiscardHandler))
 	e.replay(topic("t", t1), part(t1, 0, self, 0, dirA, self), topicSetting("t", "retention.ms", "soon"))
-	if got := journal.Notices(); len(got) != 1 || got[0].Kind != notice.CleanupSuspended {
+	if got := board.Notices(); len(got) != 1 || got[0].Kind != notice.CleanupSuspended {
 		t.Errorf("while it is invalid: %+v", got)
 	}
 	e.replay(topicSetting("t", "retention.ms", "1000"))
-	if got := journal.Notices(); len(got) != 0 {
+	if got := board.Notices(); len(got) != 0 {
 		t.Errorf("after the correction: %+v", got)
 	}
 }
 
 func TestRemovedSegmentOfTheOnlyReplicaIsReported(t *testing.T) {
 	e := newEnv(t)
-	journal := notice.NewJournal(e.clock.Now)
-	e.o.Logger = journal.Attach(slog.New(slog.DiscardHandler))
+	board := notice.NewBoard(e.clock.Now)
+	e.o.Logger = board.Attach(slog.New(slog.DiscardHandler))
 	e.replay(topic("a", t1), part(t1, 0, self, 0, dirA, self))
 	e.produce(e.get(t1, 0), "x")
 	e.noError(e.fs.Remove(rotFile))
 	e.diskA().newRepairer().NewScrubber(1 << 20).Step(t.Context())
-	if got := journal.Notices(); len(got) != 1 || got[0].Kind != notice.SegmentMissing {
+	if got := board.Notices(); len(got) != 1 || got[0].Kind != notice.SegmentMissing {
 		t.Errorf("%+v", got)
 	}
 }

@@ -109,8 +109,8 @@ func TestEmptiedSegmentIsSkippedOnlyIfNoReplicaHasItsRecords(t *testing.T) {
 		e.open()
 		e.o.Connect = func(id int32, _ string) Peer { return c.peers[id-2] }
 		e.o.Clock = controllerClock{e.clock, &rotEnv{env: e, frozen: true}}
-		journal := notice.NewJournal(e.clock.Now)
-		e.o.Logger = journal.Attach(e.o.Logger)
+		board := notice.NewBoard(e.clock.Now)
+		e.o.Logger = board.Attach(e.o.Logger)
 		e.diskA().repairer = e.diskA().newRepairer()
 		replicas := []int32{self}
 		var metadata []records.Metadata
@@ -135,8 +135,8 @@ func TestEmptiedSegmentIsSkippedOnlyIfNoReplicaHasItsRecords(t *testing.T) {
 			t.Errorf("%s: read offset %d, %v", name, got.FirstBatchOffset, err)
 		}
 		isLoss := func(n notice.Notice) bool { return n.Kind == notice.RecordsLost }
-		if slices.ContainsFunc(journal.Notices(), isLoss) != (c.skipped && c.policy == "delete") {
-			t.Errorf("%s: notices %v", name, journal.Notices())
+		if slices.ContainsFunc(board.Notices(), isLoss) != (c.skipped && c.policy == "delete") {
+			t.Errorf("%s: notices %v", name, board.Notices())
 		}
 	}
 }

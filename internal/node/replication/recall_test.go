@@ -21,8 +21,8 @@ func TestLaterLeaderRecallsAStoredLossForADay(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newEnv(t)
-			journal := notice.NewJournal(e.clock.Now)
-			e.o.Logger = journal.Attach(slog.New(slog.DiscardHandler))
+			board := notice.NewBoard(e.clock.Now)
+			e.o.Logger = board.Attach(slog.New(slog.DiscardHandler))
 			e.replay(topic("t", t1), part(t1, 0, -1, 1, dirA, self, 2), syncSetting(c.isSynced),
 				&records.ProducerIdsRecord{NextProducerID: 1000})
 			elect := func(leader int32, recovering int8) records.Metadata {
@@ -35,7 +35,7 @@ func TestLaterLeaderRecallsAStoredLossForADay(t *testing.T) {
 				e.replay(v.Record)
 			}
 			e.replay(elect(self, 0))
-			got := journal.Notices()
+			got := board.Notices()
 			if len(got) != c.want {
 				t.Fatalf("%+v", got)
 			}
@@ -45,7 +45,7 @@ func TestLaterLeaderRecallsAStoredLossForADay(t *testing.T) {
 				}
 			}
 			e.clock.Advance(23 * time.Hour)
-			if got := journal.Notices(); len(got) > 0 {
+			if got := board.Notices(); len(got) > 0 {
 				t.Errorf("a day after the loss: %+v", got)
 			}
 		})

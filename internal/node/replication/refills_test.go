@@ -140,15 +140,15 @@ func (e *env) askLeader(l sizedLeader) {
 }
 
 // followWithoutPrefix leaves one of five segments to a follower whose leader has them all.
-func followWithoutPrefix(t *testing.T, free map[string]uint64) (*env, *notice.Journal) {
+func followWithoutPrefix(t *testing.T, free map[string]uint64) (*env, *notice.Board) {
 	e := newEnv(t)
 	e.restartWithout(1, 0, 1, 2, 3)
-	journal := notice.NewJournal(e.clock.Now)
-	e.o.FS, e.o.Logger = fixedSpace{e.fs, free}, journal.Attach(e.o.Logger)
+	board := notice.NewBoard(e.clock.Now)
+	e.o.FS, e.o.Logger = fixedSpace{e.fs, free}, board.Attach(e.o.Logger)
 	e.replay(topic("a", t1), ledByOther(0, 2))
 	_, err := e.get(t1, 0).AppendAsFollower(partition.FollowerAppend{LeaderEpoch: 1, HighWatermark: 5})
 	e.noError(err)
-	return e, journal
+	return e, board
 }
 
 // tryRepair lets the controller follow a withdrawal, and reports whether there was one.
@@ -164,8 +164,8 @@ func (e *env) tryRepair() bool {
 	return true
 }
 
-func waitsForSpace(journal *notice.Journal) bool {
-	return slices.ContainsFunc(journal.Notices(), func(n notice.Notice) bool {
+func waitsForSpace(board *notice.Board) bool {
+	return slices.ContainsFunc(board.Notices(), func(n notice.Notice) bool {
 		return n.Kind == notice.RepairLacksSpace
 	})
 }
@@ -185,19 +185,19 @@ func TestPrefixIsFetchedAgainOnlyIfTheLeadersLogFits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			free := map[string]uint64{"/a": c.free}
-			e, journal := followWithoutPrefix(t, free)
+			e, board := followWithoutPrefix(t, free)
 			e.askLeader(sizedLeader{err: context.DeadlineExceeded})
-			if e.tryRepair() || waitsForSpace(journal) {
+			if e.tryRepair() || waitsForSpace(board) {
 				t.Fatal("it has not waited for the leader's response")
 			}
 			e.askLeader(c.leader)
 			withdrew, emptied := e.tryRepair(), e.findEmptied(0) != ""
-			if withdrew != c.fits || emptied != c.fits || waitsForSpace(journal) == c.fits {
-				t.Fatalf("withdrew: %t, emptied: %t, notices: %v", withdrew, emptied, journal.Notices())
+			if withdrew != c.fits || emptied != c.fits || waitsForSpace(board) == c.fits {
+				t.Fatalf("withdrew: %t, emptied: %t, notices: %v", withdrew, emptied, board.Notices())
 			}
 			free["/a"] = 1_000_000
-			if e.tryRepair(); e.findEmptied(0) == "" || waitsForSpace(journal) {
-				t.Errorf("freed space has not ended the wait: %v", journal.Notices())
+			if e.tryRepair(); e.findEmptied(0) == "" || waitsForSpace(board) {
+				t.Errorf("freed space has not ended the wait: %v", board.Notices())
 			}
 		})
 	}
@@ -205,7 +205,7 @@ func TestPrefixIsFetchedAgainOnlyIfTheLeadersLogFits(t *testing.T) {
 
 func TestRepairWithAWrongEstimateDoesNotFillTheDisk(t *testing.T) {
 	free := map[string]uint64{"/a": 700_000}
-	e, journal := followWithoutPrefix(t, free)
+	e, board := followWithoutPrefix(t, free)
 	e.reportSizes(150_000)
 	e.tryRepair()
 	e.replay(part(t1, 1, self, 0, dirA, self))
@@ -222,8 +222,8 @@ func TestRepairWithAWrongEstimateDoesNotFillTheDisk(t *testing.T) {
 		q := partition.FollowerAppend{LeaderEpoch: 1, HighWatermark: 3, Records: e.readBatch(source, before)}
 		_, err := e.refills.appendIfRoom(r, q)
 		paused := step.end == before
-		if r.Log().LogEnd() != step.end || storage.Transient(err) != paused || waitsForSpace(journal) != paused {
-			t.Fatalf("step %d: log end %d, %v, notices: %v", i, r.Log().LogEnd(), err, journal.Notices())
+		if r.Log().LogEnd() != step.end || storage.Transient(err) != paused || waitsForSpace(board) != paused {
+			t.Fatalf("step %d: log end %d, %v, notices: %v", i, r.Log().LogEnd(), err, board.Notices())
 		}
 	}
 }

@@ -23,8 +23,8 @@ func TestOnlyReplicaRepairsItselfFromRemoteStorage(t *testing.T) {
 				}
 			}, topic(tier.MetadataTopic, uuid.UUID{9}), part(t1, 0, 1, 1, dirA, 1))
 			e.runFetchers()
-			journal := notice.NewJournal(e.clock.Now)
-			e.o.Logger = journal.Attach(e.o.Logger)
+			board := notice.NewBoard(e.clock.Now)
+			e.o.Logger = board.Attach(e.o.Logger)
 			for range 3 {
 				if mine, err := e.Replica(t1, 0); err == nil && mine.Status().Leading {
 					t.Fatalf("it leads without %v", lost)
@@ -36,9 +36,9 @@ func TestOnlyReplicaRepairsItselfFromRemoteStorage(t *testing.T) {
 			mine := e.get(t1, 0)
 			e.produce(mine, "x")
 			wantTiers(t, mine, 0, 2, end+1)
-			reported := slices.ContainsFunc(journal.Notices(), func(n notice.Notice) bool { return n.Kind == notice.RemoteTailLost })
+			reported := slices.ContainsFunc(board.Notices(), func(n notice.Notice) bool { return n.Kind == notice.RemoteTailLost })
 			if reported != (end == 2) {
-				t.Errorf("without %v: %+v", lost, journal.Notices())
+				t.Errorf("without %v: %+v", lost, board.Notices())
 			}
 		})
 	}

@@ -10,13 +10,13 @@ import (
 
 func TestReplicaOutlivesTheRemovalOfAnOldSegment(t *testing.T) {
 	e := newEnv(t)
-	journal := notice.NewJournal(e.clock.Now)
-	e.o.Logger = journal.Attach(slog.New(slog.DiscardHandler))
+	board := notice.NewBoard(e.clock.Now)
+	e.o.Logger = board.Attach(slog.New(slog.DiscardHandler))
 	r := e.fill()
 	e.replay(part(t1, 0, self, 1, dirA, self, 2))
 	e.noError(e.fs.Remove(rotFile))
 	e.diskA().newRepairer().NewScrubber(1 << 20).Step(t.Context())
-	if got := journal.Notices(); len(got) != 1 || got[0].Kind != notice.SegmentMissing {
+	if got := board.Notices(); len(got) != 1 || got[0].Kind != notice.SegmentMissing {
 		t.Errorf("notices: %+v", got)
 	}
 	e.produce(e.get(t1, 0), "after the scrub")

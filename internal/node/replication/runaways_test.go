@@ -30,9 +30,9 @@ const (
 // crampedDisk is directory /a on a small volume, of which topic b holds more than half.
 type crampedDisk struct {
 	vfs.FS
-	e       *env
-	journal *notice.Journal
-	others  int64
+	e      *env
+	board  *notice.Board
+	others int64
 }
 
 // newCrampedDisk leaves 5 % of room.
@@ -42,9 +42,9 @@ func newCrampedDisk(t *testing.T, changes ...records.Metadata) *crampedDisk {
 	e.reserveBytes = 4 << 10
 	e.open()
 	e.o.Intervals.Retention = 5 * time.Minute
-	d := &crampedDisk{FS: e.fs, e: e, journal: notice.NewJournal(e.clock.Now)}
+	d := &crampedDisk{FS: e.fs, e: e, board: notice.NewBoard(e.clock.Now)}
 	e.o.Connect = func(int32, string) Peer { return sizedLeader{err: io.EOF} }
-	e.o.FS, e.o.Logger = d, d.journal.Attach(e.o.Logger)
+	e.o.FS, e.o.Logger = d, d.board.Attach(e.o.Logger)
 	e.replay(append(changes, topic("b", t2), part(t2, 0, 1, 0, dirA, 1))...)
 	for range 3 {
 		e.produce(e.get(t2, 0), strings.Repeat("x", smallVolume/5))
@@ -102,7 +102,7 @@ func (d *crampedDisk) fill() bool {
 }
 
 func (d *crampedDisk) isReported() bool {
-	return slices.ContainsFunc(d.journal.Notices(), func(n notice.Notice) bool {
+	return slices.ContainsFunc(d.board.Notices(), func(n notice.Notice) bool {
 		return n.Kind == notice.TopicFillsDisk && n.Subject == "a"
 	})
 }

@@ -22,8 +22,8 @@ func TestOnlyEarlyDeletionsAreReported(t *testing.T) {
 		"too large for a day":  {0, 24 * time.Hour, 0, ""},
 	} {
 		e := newEnv(t, func(cfg *config.Topic) { cfg.RetentionMs, cfg.RetentionBytes = week.Milliseconds(), c.bytes })
-		journal := notice.NewJournal(e.clock.Now)
-		e.log.logger = journal.Attach(e.log.logger)
+		board := notice.NewBoard(e.clock.Now)
+		e.log.logger = board.Attach(e.log.logger)
 		e.append(spec{ts: start.Add(-c.stamped).UnixMilli()})
 		e.log.SetHighWatermark(1)
 		e.clock.Advance(c.waited)
@@ -31,7 +31,7 @@ func TestOnlyEarlyDeletionsAreReported(t *testing.T) {
 			t.Fatalf("%s: %d segments, %v", name, n, err)
 		}
 		var got notice.Kind
-		for _, n := range journal.Notices() {
+		for _, n := range board.Notices() {
 			got += n.Kind
 		}
 		if got != c.want {
@@ -54,8 +54,8 @@ func TestDeletionOfCopiedRecordsIsNotReported(t *testing.T) {
 		e := newEnv(t, func(cfg *config.Topic) {
 			cfg.RetentionBytes, cfg.SegmentMs = 0, time.Hour.Milliseconds()
 		})
-		journal := notice.NewJournal(e.clock.Now)
-		e.log.logger = journal.Attach(e.log.logger)
+		board := notice.NewBoard(e.clock.Now)
+		e.log.logger = board.Attach(e.log.logger)
 		if _, err := e.log.Append(old, Append{LeaderEpoch: math.MaxInt32}); err != nil {
 			t.Fatal(err)
 		}
@@ -63,8 +63,8 @@ func TestDeletionOfCopiedRecordsIsNotReported(t *testing.T) {
 		if leads {
 			e.append(spec{ts: start.UnixMilli()})
 		}
-		if n, err := e.log.Retain(e.clock.Now()); n != 1 || err != nil || journal.Notices() != nil {
-			t.Errorf("leads: %t: %d segments, %v, %v", leads, n, err, journal.Notices())
+		if n, err := e.log.Retain(e.clock.Now()); n != 1 || err != nil || board.Notices() != nil {
+			t.Errorf("leads: %t: %d segments, %v, %v", leads, n, err, board.Notices())
 		}
 	}
 }

@@ -46,7 +46,7 @@ type rig struct {
 	static  *config.Static
 	img     *image.Image
 	replica *partition.Replica
-	notices *notice.Journal
+	notices *notice.Board
 
 	lock      sync.Mutex
 	effective *config.Effective
@@ -60,7 +60,7 @@ type rig struct {
 
 func run(t *testing.T, settings string, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{T: t, img: image.New(), notices: notice.NewJournal(time.Now), appended: make(chan struct{})}
+		r := &rig{T: t, img: image.New(), notices: notice.NewBoard(time.Now), appended: make(chan struct{})}
 		var err error
 		r.static, _, err = config.Load("server.properties", []byte("weir.remote.storage.url=file:///bucket\n"), nil)
 		r.check(err)

@@ -33,7 +33,7 @@ type rig struct {
 	*testing.T
 	*readertest.Tier
 	reader  *Reader
-	notices *notice.Journal
+	notices *notice.Board
 	charged atomic.Int64
 	peak    atomic.Int64
 	logs    int32
@@ -54,7 +54,7 @@ func withRig(t *testing.T, s setup, test func(*testing.T, *rig)) {
 		if s.archive == nil {
 			s.archive = &archive.Options{Layout: archive.Local}
 		}
-		r := &rig{T: t, Tier: readertest.New(t, *s.archive), notices: notice.NewJournal(time.Now)}
+		r := &rig{T: t, Tier: readertest.New(t, *s.archive), notices: notice.NewBoard(time.Now)}
 		o := DefaultOptions(0)
 		r.static = static
 		r.configure(nil)

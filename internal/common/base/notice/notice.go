@@ -1,7 +1,7 @@
 // Package notice is how a node says that something holds up a client or removes data. One call, [Report], writes a rate-limited
-// log line and remembers the event in the node's bounded [Journal], which the doctor reads with DescribeConfigs.
+// log line and remembers the event on the node's bounded [Board], which the doctor reads with DescribeConfigs.
 //
-// The journal travels with the node's loggers (see [Journal.Attach]), so whatever has a logger can report. A core has none,
+// The board travels with the node's loggers (see [Board.Attach]), so whatever has a logger can report. A core has none,
 // and returns an [Event] instead. Only paths that fail or remove something call this package.
 package notice
 
@@ -29,11 +29,11 @@ type LogOnly string
 
 // Report logs and remembers an event. The subject is a name in the kind's scope, and attrs are pairs of a key and a value.
 // Other names that need a permission belong under the keys that [Notice.Redact] knows, or in a LogOnly value.
-// A logger without a journal logs every event.
+// A logger without a board logs every event.
 func Report(logger *slog.Logger, kind Kind, subject string, attrs ...any) {
 	s := specs[kind]
-	if j := journalOf(logger); j != nil {
-		count, due := j.add(kind, subject, attrs, true)
+	if b := boardOf(logger); b != nil {
+		count, due := b.add(kind, subject, attrs, true)
 		if !due {
 			return
 		}
@@ -58,45 +58,45 @@ func Report(logger *slog.Logger, kind Kind, subject string, attrs ...any) {
 
 // Remember is Report for a caller that writes the line itself, as part of an audit trail or of a family of lines.
 func Remember(logger *slog.Logger, kind Kind, subject string, attrs ...any) {
-	if j := journalOf(logger); j != nil {
-		j.add(kind, subject, attrs, false)
+	if b := boardOf(logger); b != nil {
+		b.add(kind, subject, attrs, false)
 	}
 }
 
 // Recall remembers an event that an earlier run or another node has reported, for the rest of its time. It neither logs
 // nor counts the event again.
 func Recall(logger *slog.Logger, kind Kind, subject string, at time.Time, attrs ...any) {
-	if j := journalOf(logger); j != nil {
-		j.recall(kind, subject, at, attrs)
+	if b := boardOf(logger); b != nil {
+		b.recall(kind, subject, at, attrs)
 	}
 }
 
 // Forget removes a notice whose cause has ended.
 func Forget(logger *slog.Logger, kind Kind, subject string) {
-	if j := journalOf(logger); j != nil {
-		j.remove(kind, subject)
+	if b := boardOf(logger); b != nil {
+		b.remove(kind, subject)
 	}
 }
 
-// Attach returns a logger whose reports go to the journal, whatever its level.
-func (j *Journal) Attach(logger *slog.Logger) *slog.Logger {
-	return slog.New(handler{logger.Handler(), j})
+// Attach returns a logger whose reports go to the board, whatever its level.
+func (b *Board) Attach(logger *slog.Logger) *slog.Logger {
+	return slog.New(handler{logger.Handler(), b})
 }
 
-func journalOf(logger *slog.Logger) *Journal {
+func boardOf(logger *slog.Logger) *Board {
 	h, _ := logger.Handler().(handler)
-	return h.journal
+	return h.board
 }
 
 type handler struct {
 	slog.Handler
-	journal *Journal
+	board *Board
 }
 
 // Handle watches the warnings that have no kind, so that the doctor learns of any that lasts. Their attributes stay in the log,
 // because they may name what the doctor's user must not see.
 func (h handler) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level >= slog.LevelWarn && h.journal != nil && !hasKind(r.Message) {
+	if r.Level >= slog.LevelWarn && h.board != nil && !hasKind(r.Message) {
 		Report(slog.New(h), WarningRepeats, r.Message)
 	}
 	return h.Handler.Handle(ctx, r)
@@ -112,9 +112,9 @@ func hasKind(message string) bool {
 }
 
 func (h handler) WithAttrs(a []slog.Attr) slog.Handler {
-	return handler{h.Handler.WithAttrs(a), h.journal}
+	return handler{h.Handler.WithAttrs(a), h.board}
 }
 
 func (h handler) WithGroup(name string) slog.Handler {
-	return handler{h.Handler.WithGroup(name), h.journal}
+	return handler{h.Handler.WithGroup(name), h.board}
 }

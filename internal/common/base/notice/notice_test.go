@@ -11,16 +11,16 @@ import (
 )
 
 type rig struct {
-	now     time.Time
-	log     bytes.Buffer
-	journal *Journal
-	logger  *slog.Logger
+	now    time.Time
+	log    bytes.Buffer
+	board  *Board
+	logger *slog.Logger
 }
 
 func newRig(level slog.Level) *rig {
 	r := &rig{now: time.Unix(1_700_000_000, 0)}
-	r.journal = NewJournal(func() time.Time { return r.now })
-	r.logger = r.journal.Attach(slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: level}))).With("logger", "test")
+	r.board = NewBoard(func() time.Time { return r.now })
+	r.logger = r.board.Attach(slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: level}))).With("logger", "test")
 	return r
 }
 
@@ -36,11 +36,11 @@ func TestRepeatsAreCountedAndLoggedOnceAMinute(t *testing.T) {
 		t.Errorf("log:\n%s", log)
 	}
 	want := []Notice{{GroupFull, "g", 3, 31_000, map[string]string{"try": "2"}}}
-	if got := r.journal.Notices(); !reflect.DeepEqual(got, want) {
+	if got := r.board.Notices(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	r.now = r.now.Add(keep)
-	if got := r.journal.Notices(); got != nil {
+	if got := r.board.Notices(); got != nil {
 		t.Errorf("after a day: %v", got)
 	}
 }
@@ -51,7 +51,7 @@ func TestAFloodIsBoundedAndDisplacesNoOtherKind(t *testing.T) {
 	for i := range 5000 {
 		Report(r.logger, GroupFull, fmt.Sprint(i, strings.Repeat("x", 2*maxTextBytes)))
 	}
-	got := r.journal.Notices()
+	got := r.board.Notices()
 	if len(got) != fewSubjects+1 || r.lines() != lineBurst+1 || got[fewSubjects].Subject != "t" {
 		t.Fatalf("%d notices, %d lines", len(got), r.lines())
 	}
@@ -76,7 +76,7 @@ func TestDailyRestartsDoNotAddUp(t *testing.T) {
 			Report(r.logger, kind, "g")
 		}
 	}
-	if got := r.journal.Notices(); len(got) != 2 || got[0].Count != 2 || got[1].Count != 3 {
+	if got := r.board.Notices(); len(got) != 2 || got[0].Count != 2 || got[1].Count != 3 {
 		t.Errorf("got %v", got)
 	}
 }
@@ -84,10 +84,10 @@ func TestDailyRestartsDoNotAddUp(t *testing.T) {
 func TestTheLogLevelDoesNotHideNotices(t *testing.T) {
 	r := newRig(slog.LevelError)
 	Report(r.logger, GroupFull, "g")
-	if r.lines() != 0 || len(r.journal.Notices()) != 1 {
-		t.Errorf("%d lines, notices %v", r.lines(), r.journal.Notices())
+	if r.lines() != 0 || len(r.board.Notices()) != 1 {
+		t.Errorf("%d lines, notices %v", r.lines(), r.board.Notices())
 	}
-	if Forget(r.logger, GroupFull, "g"); r.journal.Notices() != nil {
+	if Forget(r.logger, GroupFull, "g"); r.board.Notices() != nil {
 		t.Error("the notice was not forgotten")
 	}
 }
@@ -99,7 +99,7 @@ func TestOnlyLastingRebalancesCount(t *testing.T) {
 			Report(r.logger, GroupRebalancing, "g")
 			r.now = r.now.Add(gap)
 		}
-		if got := len(r.journal.Notices()); got != want || min(r.lines(), 1) != want {
+		if got := len(r.board.Notices()); got != want || min(r.lines(), 1) != want {
 			t.Errorf("every %v: %d notices and %d lines", gap, got, r.lines())
 		}
 	}

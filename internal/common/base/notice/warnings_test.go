@@ -9,8 +9,8 @@ import (
 
 func TestOnlyLastingWarningsBecomeNotices(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	j := NewJournal(func() time.Time { return now })
-	logger := j.Attach(slog.New(slog.NewTextHandler(new(strings.Builder), nil))).With("part", "x")
+	b := NewBoard(func() time.Time { return now })
+	logger := b.Attach(slog.New(slog.NewTextHandler(new(strings.Builder), nil))).With("part", "x")
 	for minute := range 30 {
 		logger.Warn("lasting", "topic", "private")
 		logger.Info("harmless")
@@ -20,7 +20,7 @@ func TestOnlyLastingWarningsBecomeNotices(t *testing.T) {
 		}
 		now = now.Add(time.Minute)
 	}
-	if got := j.Notices(); len(got) != 1 || got[0].Kind != WarningRepeats || got[0].Subject != "lasting" || len(got[0].Details) > 0 {
+	if got := b.Notices(); len(got) != 1 || got[0].Kind != WarningRepeats || got[0].Subject != "lasting" || len(got[0].Details) > 0 {
 		t.Errorf("%+v", got)
 	}
 }

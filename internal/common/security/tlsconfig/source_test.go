@@ -48,10 +48,10 @@ func TestBadFilesKeepTheOldCertificate(t *testing.T) {
 		old, next := ca.Issue(testcert.Spec{}), ca.Issue(testcert.Spec{NotAfter: time.Now().AddDate(2, 0, 0)})
 		settings := old.Keystore(format)
 		l, whole := newListener(t, false, settings), next.KeystoreBytes(format)
-		journal := notice.NewJournal(l.clock.Now)
-		l.o.Logger = journal.Attach(l.o.Logger)
+		board := notice.NewBoard(l.clock.Now)
+		l.o.Logger = board.Attach(l.o.Logger)
 		isReported := func() bool {
-			return slices.ContainsFunc(journal.Notices(), func(n notice.Notice) bool { return n.Kind == notice.TLSReloadFailed })
+			return slices.ContainsFunc(board.Notices(), func(n notice.Notice) bool { return n.Kind == notice.TLSReloadFailed })
 		}
 		bad := [][]byte{
 			{}, whole[:len(whole)/2], whole[:len(whole)-10],

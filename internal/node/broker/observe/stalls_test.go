@@ -12,8 +12,8 @@ import (
 
 func TestOnlyLastingStallsAreLoggedOnce(t *testing.T) {
 	var out strings.Builder
-	journal := notice.NewJournal(time.Now)
-	s := StallReporter{Logger: journal.Attach(slog.New(slog.NewTextHandler(&out, nil)))}
+	board := notice.NewBoard(time.Now)
+	s := StallReporter{Logger: board.Attach(slog.New(slog.NewTextHandler(&out, nil)))}
 	at := func(offset int64) storage.Stall {
 		return storage.Stall{Kind: notice.RetentionBlocked, Reason: "stuck", Offset: offset}
 	}
@@ -23,10 +23,10 @@ func TestOnlyLastingStallsAreLoggedOnce(t *testing.T) {
 	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "topic=a partitions=2 partition=0 offset=7 cause=stuck") {
 		t.Error(got)
 	}
-	if got := journal.Notices(); len(got) != 1 {
+	if got := board.Notices(); len(got) != 1 {
 		t.Errorf("while it lasts: %v", got)
 	}
-	if s.report(nil); journal.Notices() != nil {
-		t.Errorf("after its end: %v", journal.Notices())
+	if s.report(nil); board.Notices() != nil {
+		t.Errorf("after its end: %v", board.Notices())
 	}
 }

@@ -10,21 +10,21 @@ import (
 	"weir/internal/node/coordinator/group/consumer"
 )
 
-// journal gives the coordinator a journal, and lets it lead.
-func (r *rig) journal() *notice.Journal {
-	j := notice.NewJournal(time.Now)
-	r.reconfigure(func(o *Options) { o.Logger = j.Attach(o.Logger) })
+// attachBoard gives the coordinator a notice board, and lets it lead.
+func (r *rig) attachBoard() *notice.Board {
+	board := notice.NewBoard(time.Now)
+	r.reconfigure(func(o *Options) { o.Logger = board.Attach(o.Logger) })
 	r.lead(1)
-	return j
+	return board
 }
 
-// wantNotices lets time pass, and compares the kinds in the journal.
-func (r *rig) wantNotices(j *notice.Journal, after time.Duration, want string) {
+// wantNotices lets time pass, and compares the kinds on the board.
+func (r *rig) wantNotices(board *notice.Board, after time.Duration, want string) {
 	r.Helper()
 	time.Sleep(after)
 	synctest.Wait()
 	var kinds []string
-	for _, n := range j.Notices() {
+	for _, n := range board.Notices() {
 		kinds = append(kinds, string(n.Kind))
 	}
 	if got := strings.Join(kinds, " "); got != want {
@@ -34,38 +34,38 @@ func (r *rig) wantNotices(j *notice.Journal, after time.Duration, want string) {
 
 func TestOffsetsAreReportedBeforeAndWhenTheyExpire(t *testing.T) {
 	inRig(t, func(r *rig) {
-		j := r.journal()
+		board := r.attachBoard()
 		for _, offset := range []int64{5, 10} { // the second commit ends the warning
 			if err := r.commit(offset); err != nil {
 				t.Fatal(err)
 			}
-			r.wantNotices(j, 25*time.Minute, "")
-			r.wantNotices(j, 20*time.Minute, "group_offsets_expiring")
+			r.wantNotices(board, 25*time.Minute, "")
+			r.wantNotices(board, 20*time.Minute, "group_offsets_expiring")
 		}
-		r.wantNotices(j, 30*time.Minute, "group_offsets_expired")
+		r.wantNotices(board, 30*time.Minute, "group_offsets_expired")
 		r.wantLogged("committed offsets have expired", "group=g partitions=1 topics=t offsets=t-0:10", "offsets.retention.minutes=60")
 	})
 }
 
 func TestMembersThatKeepTimingOutAreReported(t *testing.T) {
 	inRig(t, func(r *rig) {
-		j := r.journal()
+		board := r.attachBoard()
 		for round := range 10 {
 			<-r.sync(<-r.join(""))
 			if round < 9 {
-				r.wantNotices(j, 50*time.Second, "group_member_expired")
+				r.wantNotices(board, 50*time.Second, "group_member_expired")
 			}
 		}
-		r.wantNotices(j, 50*time.Second, "group_member_expired group_rebalancing")
+		r.wantNotices(board, 50*time.Second, "group_member_expired group_rebalancing")
 	})
 }
 
 func TestAnIdleAndThenSilentConsumerIsLogged(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.consumers()
-		j := r.journal()
+		board := r.attachBoard()
 		<-r.beat(0, "none.*")
-		r.wantNotices(j, time.Minute, "group_member_expired")
+		r.wantNotices(board, time.Minute, "group_member_expired")
 		r.wantLogged("a member's pattern matches no topic")
 		r.wantLogged(notice.GroupMemberExpired.Message(), "member=a client_id=c host=/192.0.2.1")
 		img := r.groups.o.Image()

@@ -19,7 +19,7 @@ import (
 const (
 	// skipCheckPause is the least time between two rounds of requests to the leaders.
 	skipCheckPause = 10 * time.Second
-	// skipMemory is how long a skip is kept, which is how long the journal keeps its notice.
+	// skipMemory is how long a skip is kept, which is how long the notice board keeps its notice.
 	skipMemory = 24 * time.Hour
 	// maxSteps bounds the steps that wait for a round, and the skips that are kept.
 	maxSteps = 50_000

@@ -40,11 +40,11 @@ func (l *trimmedLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response
 	return &kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{row}}, nil
 }
 
-func (r *rig) withTrimmedLeader() (*trimmedLeader, *notice.Journal) {
+func (r *rig) withTrimmedLeader() (*trimmedLeader, *notice.Board) {
 	leader := new(trimmedLeader)
 	r.consumers()
 	r.reconfigure(func(o *Options) { o.Connect = func(int32) coordinator.Node { return leader } })
-	return leader, r.journal()
+	return leader, r.attachBoard()
 }
 
 // commitInTopic commits offsets in the topic of consumers, with its id.

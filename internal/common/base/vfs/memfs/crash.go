@@ -12,7 +12,7 @@ type nameChange struct {
 // nameOp is one atomic name operation: a creation or removal is one change, a rename two.
 type nameOp []nameChange
 
-// setNamesLocked does a name operation and notes it in the journal.
+// setNamesLocked does a name operation and notes it as unsynced.
 func (f *FS) setNamesLocked(changes ...nameChange) {
 	op := nameOp(changes)
 	for _, c := range op {
@@ -21,7 +21,7 @@ func (f *FS) setNamesLocked(changes ...nameChange) {
 		}
 		set(c.dir.names, c)
 	}
-	f.journal = append(f.journal, op)
+	f.unsynced = append(f.unsynced, op)
 }
 
 // moves says that a node that loses a name in op gets another one.
@@ -52,9 +52,9 @@ func set(m map[string]*node, c nameChange) {
 
 // syncNamesLocked makes the operations sure that touch a directory.
 func (f *FS) syncNamesLocked(dir *node) {
-	due := make([]bool, len(f.journal))
+	due := make([]bool, len(f.unsynced))
 	var elsewhere []nameChange // the other ends of renames, which what came before must not undo
-	for i, op := range slices.Backward(f.journal) {
+	for i, op := range slices.Backward(f.unsynced) {
 		for _, c := range op {
 			precedes := func(later nameChange) bool { return later.dir == c.dir && later.name == c.name }
 			due[i] = due[i] || c.dir == dir || slices.ContainsFunc(elsewhere, precedes)
@@ -65,8 +65,8 @@ func (f *FS) syncNamesLocked(dir *node) {
 			}
 		}
 	}
-	rest := f.journal[:0]
-	for i, op := range f.journal {
+	rest := f.unsynced[:0]
+	for i, op := range f.unsynced {
 		if !due[i] {
 			rest = append(rest, op)
 			continue
@@ -75,8 +75,8 @@ func (f *FS) syncNamesLocked(dir *node) {
 			set(c.dir.sure, c)
 		}
 	}
-	clear(f.journal[len(rest):])
-	f.journal = rest
+	clear(f.unsynced[len(rest):])
+	f.unsynced = rest
 }
 
 // Dice is what Crash needs of a random source: uniform in [0, n). *rng.Source is one.
@@ -96,11 +96,11 @@ func (f *FS) Crash(dice Dice) *FS {
 	c.now, c.capacity, c.session = f.now, f.capacity, f.session+1
 	survive := 0
 	if dice != nil {
-		survive = dice.IntN(len(f.journal) + 1)
+		survive = dice.IntN(len(f.unsynced) + 1)
 	}
 	// The names are worked out on a copy: the old file system may go on, and crash again.
 	names := map[*node]map[string]*node{}
-	for _, op := range f.journal[:survive] {
+	for _, op := range f.unsynced[:survive] {
 		for _, ch := range op {
 			m := names[ch.dir]
 			if m == nil {

@@ -32,7 +32,7 @@ type FS struct {
 	// mu: data operations hold it shared, name operations and Crash exclusively. Taken before a node's mu.
 	mu       sync.RWMutex
 	root     *node
-	journal  []nameOp // name operations that no SyncDir has made sure yet, oldest first
+	unsynced []nameOp // name operations that no SyncDir has made sure yet, oldest first
 	locks    map[*node]bool
 	capacity uint64
 	session  int // how many power cuts led here
@@ -317,13 +317,13 @@ func (f *FS) SyncVolume(name string) error {
 	if _, err := f.walkLocked(split(name)); err != nil {
 		return pathErr("syncvolume", name, err)
 	}
-	for _, op := range f.journal {
+	for _, op := range f.unsynced {
 		for _, c := range op {
 			set(c.dir.sure, c)
 		}
 	}
-	clear(f.journal)
-	f.journal = f.journal[:0]
+	clear(f.unsynced)
+	f.unsynced = f.unsynced[:0]
 	f.root.syncTree()
 	return nil
 }

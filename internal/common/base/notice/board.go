@@ -38,9 +38,9 @@ const (
 	persistentPause = 6 * time.Minute
 )
 
-// Journal holds the recent events of one node. Each kind has its own room, so a flood of one displaces no other.
+// Board holds the recent events of one node. Each kind has its own room, so a flood of one displaces no other.
 // It is safe for concurrent use.
-type Journal struct {
+type Board struct {
 	now func() time.Time
 
 	mu    sync.Mutex
@@ -65,17 +65,17 @@ type entry struct {
 	began, seen time.Time // of a persistent kind
 }
 
-// NewJournal returns an empty journal.
-func NewJournal(now func() time.Time) *Journal {
-	return &Journal{now: now, kinds: map[Kind]*history{}}
+// NewBoard returns an empty board.
+func NewBoard(now func() time.Time) *Board {
+	return &Board{now: now, kinds: map[Kind]*history{}}
 }
 
 // add records an event. It returns how often that has happened, and whether a line is due.
-func (j *Journal) add(kind Kind, subject string, attrs []any, logs bool) (count int64, due bool) {
-	s, now, details := specs[kind], j.now(), detailsOf(attrs)
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	h := j.openHistory(kind)
+func (b *Board) add(kind Kind, subject string, attrs []any, logs bool) (count int64, due bool) {
+	s, now, details := specs[kind], b.now(), detailsOf(attrs)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	h := b.openHistory(kind)
 	e := h.touch(s, clip(subject))
 	if !e.last.IsZero() && (now.Sub(e.last) >= keep || s.routine && now.Sub(e.last) >= routinePause) {
 		e.count = 0
@@ -93,28 +93,28 @@ func (j *Journal) add(kind Kind, subject string, attrs []any, logs bool) (count 
 	return e.count, due
 }
 
-func (j *Journal) recall(kind Kind, subject string, at time.Time, attrs []any) {
-	now := j.now()
+func (b *Board) recall(kind Kind, subject string, at time.Time, attrs []any) {
+	now := b.now()
 	if now.Sub(at).Abs() >= keep {
 		return
 	}
 	if at.After(now) { // it was dated by another clock
 		at = now
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	e := j.openHistory(kind).touch(specs[kind], clip(subject))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e := b.openHistory(kind).touch(specs[kind], clip(subject))
 	if at.After(e.last) {
 		e.last, e.details = at, detailsOf(attrs)
 	}
 }
 
 // openHistory returns a kind's history, which it creates if needed. mu is held.
-func (j *Journal) openHistory(kind Kind) *history {
-	h := j.kinds[kind]
+func (b *Board) openHistory(kind Kind) *history {
+	h := b.kinds[kind]
 	if h == nil {
 		h = &history{lines: loggers.NewLimiter(lineBurst, linesPerSecond), bySubject: map[string]*list.Element{}}
-		j.kinds[kind] = h
+		b.kinds[kind] = h
 	}
 	return h
 }
@@ -152,27 +152,27 @@ func (e *entry) countsAsPersistent(now time.Time) bool {
 	return now.Sub(e.began) >= persistentAge
 }
 
-func (j *Journal) remove(kind Kind, subject string) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if h := j.kinds[kind]; h != nil {
+func (b *Board) remove(kind Kind, subject string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if h := b.kinds[kind]; h != nil {
 		if el := h.bySubject[clip(subject)]; el != nil {
 			delete(h.bySubject, h.order.Remove(el).(*entry).subject)
 		}
 	}
 }
 
-// Notices returns the events of the last day by kind, the most recent subject first. A nil Journal has none.
-func (j *Journal) Notices() []Notice {
-	if j == nil {
+// Notices returns the events of the last day by kind, the most recent subject first. A nil Board has none.
+func (b *Board) Notices() []Notice {
+	if b == nil {
 		return nil
 	}
-	now := j.now()
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	now := b.now()
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	var out []Notice
 	for _, kind := range Kinds() {
-		h := j.kinds[kind]
+		h := b.kinds[kind]
 		if h == nil {
 			continue
 		}
