@@ -13,15 +13,15 @@ import (
 	"weir/internal/common/config"
 )
 
-func TestJournalPriorities(t *testing.T) {
+func TestJournaldPriorities(t *testing.T) {
 	var out strings.Builder
-	journal := journalWriter{to: &out}
+	journald := journaldWriter{to: &out}
 	options := &slog.HandlerOptions{Level: slog.LevelDebug}
 	priorities := map[slog.Level]string{
 		slog.LevelDebug: "<7>", slog.LevelInfo: "<6>", slog.LevelWarn: "<4>", slog.LevelError: "<3>",
 	}
 	for _, handler := range []slog.Handler{
-		slog.NewTextHandler(journal, options), slog.NewJSONHandler(escape.JSONWriter{To: journal}, options),
+		slog.NewTextHandler(journald, options), slog.NewJSONHandler(escape.JSONWriter{To: journald}, options),
 	} {
 		for level, want := range priorities {
 			out.Reset()
@@ -32,20 +32,20 @@ func TestJournalPriorities(t *testing.T) {
 		}
 	}
 	out.Reset()
-	_, err := fmt.Fprintln(journal, "weir: failed\nhint: retry")
+	_, err := fmt.Fprintln(journald, "weir: failed\nhint: retry")
 	if err != nil || out.String() != "<3>weir: failed\n<3>hint: retry\n" {
 		t.Errorf("got %q, %v", out.String(), err)
 	}
 }
 
-func TestOnlyTheJournalGetsPriorities(t *testing.T) {
+func TestOnlyJournaldGetsPriorities(t *testing.T) {
 	var stat syscall.Stat_t
 	if err := syscall.Fstat(syscall.Stderr, &stat); err != nil {
 		t.Fatal(err)
 	}
 	for stream, want := range map[string]bool{"": false, "0:0": false, fmt.Sprint(stat.Dev, ":", stat.Ino): true} {
 		t.Setenv("JOURNAL_STREAM", stream)
-		if _, got := logOutput().(journalWriter); got != want {
+		if _, got := logOutput().(journaldWriter); got != want {
 			t.Errorf("JOURNAL_STREAM=%s: priorities: %t", stream, got)
 		}
 	}

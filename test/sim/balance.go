@@ -66,11 +66,11 @@ func (w *World) interruptBalancer() {
 	}
 }
 
-// balancing reports whether the committed metadata holds a reassignment, a journal or a throttle.
+// balancing reports whether the committed metadata holds a reassignment, a run record or a throttle.
 func (w *World) balancing() bool {
 	for _, values := range w.check.meta.image.ConfigResources() {
 		for key := range maps.Keys(values) {
-			if strings.HasPrefix(key, balance.JournalPrefix) || strings.Contains(key, ".throttled.") {
+			if strings.HasPrefix(key, balance.RunRecordPrefix) || strings.Contains(key, ".throttled.") {
 				return true
 			}
 		}

@@ -42,7 +42,7 @@ func (s *cast) fillUnevenly(t *testing.T, topic string, partitions int32) {
 	}
 }
 
-// awaitThrottles waits until the dynamic configuration mentions throttles or a journal exactly as often as wanted.
+// awaitThrottles waits until the dynamic configuration mentions throttles or a run record exactly as often as wanted.
 func (s *cast) awaitThrottles(t *testing.T, want int) (text string) {
 	t.Helper()
 	testnode.Until(t, time.Minute, "no leftovers", func() error {

@@ -19,10 +19,10 @@
 //	leaderchains.go passes busy leaderships along chains of brokers
 //	relief.go       orders moves by the traffic that they shift
 //	batch.go        splits a plan into batches
-//	journal.go      the record of a run, stored in the cluster
+//	runrecord.go    the record of a run, stored in the cluster
 //	stalled.go      the record of moves that made no progress
 //	sharedrates.go  the rates that a run shares with weir move
-//	edit.go         changes to the journal and to throttles
+//	edit.go         changes to the runRecord and to throttles
 package balance
 
 import (

@@ -22,17 +22,17 @@ type TopicConfigs func(topic string) map[string]string
 func record(key string) Edit { return Edit{Key: key, Value: "true"} }
 
 // Claim begins a run or takes one over.
-func (j Journal) Claim(owner Owner, leaving []int32) []Edit {
+func (rec RunRecord) Claim(owner Owner, leaving []int32) []Edit {
 	edits := []Edit{record(owner.key())}
-	for _, o := range j.Owners {
+	for _, o := range rec.Owners {
 		if o != owner {
 			edits = append(edits, Edit{Key: o.key()})
 		}
 	}
-	for _, id := range Without(leaving, j.Leaving...) {
+	for _, id := range Without(leaving, rec.Leaving...) {
 		edits = append(edits, record(leavingKey(id)))
 	}
-	for _, id := range Without(j.Leaving, leaving...) {
+	for _, id := range Without(rec.Leaving, leaving...) {
 		edits = append(edits, Forget(id))
 	}
 	return edits
@@ -45,17 +45,17 @@ func Forget(broker int32) Edit { return Edit{Key: leavingKey(broker)} }
 func (c Cordon) Record() Edit { return record(c.key()) }
 
 // ForeignRate reports whether someone else has set the side's cluster-wide rate.
-func (j Journal) ForeignRate(defaults map[string]string, s Side) bool {
+func (rec RunRecord) ForeignRate(defaults map[string]string, s Side) bool {
 	value, set := defaults[s.RateKey()]
-	return set && !slices.Contains(j.rates, rate{s, value})
+	return set && !slices.Contains(rec.rates, rate{s, value})
 }
 
 // Throttle sets the cluster-wide rates, except those that someone else has set. Unlike rates of single brokers, they
 // can be removed while a broker is down.
-func (j Journal) Throttle(defaults map[string]string, bytesPerSecond int64) (edits []Edit) {
+func (rec RunRecord) Throttle(defaults map[string]string, bytesPerSecond int64) (edits []Edit) {
 	for _, s := range []Side{LeaderSide, FollowerSide} {
 		r := rate{s, strconv.FormatInt(bytesPerSecond, 10)}
-		if !j.ForeignRate(defaults, s) && defaults[s.RateKey()] != r.bytes {
+		if !rec.ForeignRate(defaults, s) && defaults[s.RateKey()] != r.bytes {
 			edits = append(edits, record(r.key()), Edit{Key: s.RateKey(), Value: r.bytes})
 		}
 	}
@@ -87,15 +87,15 @@ func Release(entries []Entry, configs TopicConfigs) []Edit {
 	return append(lists.edits(), edits...)
 }
 
-// Close removes the run's rates and its journal, the owner last. All moves must have been released.
-func (j Journal) Close(defaults map[string]string) (edits []Edit) {
-	edits = j.leaveRates(defaults)
-	for _, key := range j.keys {
+// Close removes the run's rates and its run record, the owner last. All moves must have been released.
+func (rec RunRecord) Close(defaults map[string]string) (edits []Edit) {
+	edits = rec.leaveRates(defaults)
+	for _, key := range rec.keys {
 		if !strings.HasPrefix(key, Owner("").key()) {
 			edits = append(edits, Edit{Key: key})
 		}
 	}
-	for _, o := range j.Owners {
+	for _, o := range rec.Owners {
 		edits = append(edits, Edit{Key: o.key()})
 	}
 	return edits

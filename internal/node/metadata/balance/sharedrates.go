@@ -20,7 +20,7 @@ func MoveKey(fields ...string) string {
 }
 
 // leaveRates removes the rates that the run or weir move has set, or leaves them to the moves of weir move.
-func (j Journal) leaveRates(defaults map[string]string) (edits []Edit) {
+func (rec RunRecord) leaveRates(defaults map[string]string) (edits []Edit) {
 	isNeeded, copies := false, MoveKey(CopyRecord, "")
 	for key := range defaults {
 		isNeeded = isNeeded || strings.HasPrefix(key, copies)
@@ -29,7 +29,7 @@ func (j Journal) leaveRates(defaults map[string]string) (edits []Edit) {
 		value := defaults[s.RateKey()]
 		shared := MoveKey(RateRecord, string(s), value)
 		_, isShared := defaults[shared]
-		isOwn := slices.Contains(j.rates, rate{s, value})
+		isOwn := slices.Contains(rec.rates, rate{s, value})
 		switch {
 		case isNeeded && isOwn:
 			edits = append(edits, record(shared))

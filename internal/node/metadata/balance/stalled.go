@@ -10,7 +10,7 @@ import (
 )
 
 // StalledPrefix begins the cluster-wide broker defaults that name the partitions whose move was cancelled for lack of progress:
-// weir.balancer.stalled.PURPOSE.PARTITION.TOPIC. They outlast a run, so they are no part of the journal.
+// weir.balancer.stalled.PURPOSE.PARTITION.TOPIC. They outlast a run, so they are no part of the run record.
 const StalledPrefix = meaning.StalledMovePrefix
 
 // Purpose is what a move is for.

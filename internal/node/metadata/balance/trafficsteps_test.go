@@ -247,16 +247,16 @@ func TestStalledDisksAreListedOnlyOnRequest(t *testing.T) {
 
 func TestRatesGoWithTheirLastUser(t *testing.T) {
 	key, shared, copying := LeaderSide.RateKey(), MoveKey(RateRecord, string(LeaderSide), "5"), MoveKey(CopyRecord, "x")
-	own := Journal{rates: []rate{{LeaderSide, "5"}}}
+	own := RunRecord{rates: []rate{{LeaderSide, "5"}}}
 	for name, test := range map[string]struct {
-		Journal
+		RunRecord
 		defaults map[string]string
 		want     []Edit
 	}{
 		"the run's":         {own, map[string]string{key: "5"}, []Edit{{Key: key}}},
 		"the run's, needed": {own, map[string]string{key: "5", copying: ""}, []Edit{record(shared)}},
-		"a move's":          {Journal{}, map[string]string{key: "5", shared: ""}, []Edit{{Key: key}, {Key: shared}}},
-		"a move's, needed":  {Journal{}, map[string]string{key: "5", shared: "", copying: ""}, nil},
+		"a move's":          {RunRecord{}, map[string]string{key: "5", shared: ""}, []Edit{{Key: key}, {Key: shared}}},
+		"a move's, needed":  {RunRecord{}, map[string]string{key: "5", shared: "", copying: ""}, nil},
 		"an operator's":     {own, map[string]string{key: "6"}, nil},
 	} {
 		if got := test.leaveRates(test.defaults); !reflect.DeepEqual(got, test.want) {

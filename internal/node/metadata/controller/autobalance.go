@@ -30,7 +30,7 @@ type BalancerStatus struct {
 	Stuck     int // partitions that cannot leave a dead broker
 }
 
-// balancer is soft state. What must outlast a failover is in the journal, from which the next controller replans.
+// balancer is soft state. What must outlast a failover is in the run record, from which the next controller replans.
 type balancer struct {
 	nextMs   int64
 	brokers  map[int32]sighting
@@ -41,7 +41,7 @@ type balancer struct {
 	rounds   int   // plans to even out the cluster since brokers last changed
 	survey   *Survey
 	batches  [][]balance.Move
-	running  bool // the journal is this controller's
+	running  bool // the run record is this controller's
 	status   BalancerStatus
 	warned   string
 
@@ -91,32 +91,32 @@ func (c *Core) BalancerStatus() BalancerStatus { return c.soft.balancer.status }
 // balanceStep is one step of the balancer, which appends its records to res and d.
 type balanceStep struct {
 	*balancer
-	core    *Core
-	o       BalancerOptions
-	nowMs   int64
-	d       *image.Delta
-	res     *Result
-	journal balance.Journal
+	core      *Core
+	o         BalancerOptions
+	nowMs     int64
+	d         *image.Delta
+	res       *Result
+	runRecord balance.RunRecord
 }
 
 // newBalanceStep returns nil if the balancer has to keep out.
 func (c *Core) newBalanceStep(nowMs int64, d *image.Delta, res *Result) *balanceStep {
 	b := &balanceStep{balancer: &c.soft.balancer, core: c, o: c.o.Balancer, nowMs: nowMs, d: d, res: res}
 	var err error
-	if b.journal, err = balance.ReadJournal(b.defaults()); err != nil {
+	if b.runRecord, err = balance.ReadRunRecord(b.defaults()); err != nil {
 		b.warn("automatic balancing is suspended: " + err.Error())
 		return nil
 	}
 	b.observe()
-	ours := b.journal.OwnedBy(balance.Controller)
-	if !ours && (b.running || !b.journal.Empty()) {
+	ours := b.runRecord.OwnedBy(balance.Controller)
+	if !ours && (b.running || !b.runRecord.Empty()) {
 		b.spaceRetry = spaceRetry{} // it would resume what the operator cancels
 	}
 	if b.running && !ours {
 		b.note("automatic balancing was cancelled or taken over by a command")
 		b.uneven, b.evacuate, b.survey, b.batches, b.status = false, false, nil, nil, BalancerStatus{}
 	}
-	if b.running = ours; !ours && !b.journal.Empty() {
+	if b.running = ours; !ours && !b.runRecord.Empty() {
 		if b.uneven || b.evacuate {
 			b.warn("automatic balancing waits for weir rebalance or weir decommission; if that was killed, resume or cancel it")
 		}
@@ -139,7 +139,7 @@ func (c *Core) autoBalance(s Step, d *image.Delta, res *Result) {
 	if len(b.holders(brokerDead)) == 0 {
 		b.evacuate, b.status.Stuck = false, 0
 	}
-	b.status.Remaining = len(b.journal.Moves)
+	b.status.Remaining = len(b.runRecord.Moves)
 	for _, batch := range b.batches {
 		b.status.Remaining += len(batch)
 	}
@@ -166,7 +166,7 @@ func (c *Core) autoBalance(s Step, d *image.Delta, res *Result) {
 	}
 }
 
-// observe tracks brokers. To a new controller all have just joined or failed, except those that the journal has as dead.
+// observe tracks brokers. To a new controller all have just joined or failed, except those that the run record has as dead.
 func (b *balanceStep) observe() {
 	now, changed := map[int32]sighting{}, false
 	for _, id := range b.knownBrokers() {
@@ -223,10 +223,10 @@ func (b *balanceStep) knownBrokers() []int32 {
 	return slices.Sorted(maps.Keys(known))
 }
 
-// judge returns a broker's state, and removes a broker that is no longer dead from the journal. Unregistered counts as fenced.
+// judge returns a broker's state, and removes a broker that is no longer dead from the run record. Unregistered counts as fenced.
 func (b *balanceStep) judge(id int32, was sighting) availability {
 	broker, registered := b.d.Image().Broker(id)
-	recorded := b.journal.OwnedBy(balance.Controller) && slices.Contains(b.journal.Leaving, id)
+	recorded := b.runRecord.OwnedBy(balance.Controller) && slices.Contains(b.runRecord.Leaving, id)
 	state := brokerDown
 	switch {
 	case standing.TakesReplicas(b.d.Image(), id):
@@ -273,7 +273,7 @@ func (b *balanceStep) mayEvenOut() bool {
 func (b *balanceStep) finishMoves() map[balance.Purpose]bool {
 	purposes := map[balance.Purpose]bool{}
 	var ended []balance.Entry
-	for _, e := range b.journal.Moves {
+	for _, e := range b.runRecord.Moves {
 		img := b.d.Image()
 		_, p, state := findPartition(img, e.ID)
 		lost := func(id int32) bool {
@@ -337,7 +337,7 @@ func (b *balanceStep) keepStartable(moves []balance.Move) []balance.Move {
 func (b *balanceStep) beginMoves(moves []balance.Move) {
 	img := b.d.Image()
 	moves = b.keepStartable(moves)
-	b.edit(b.journal.Throttle(b.defaults(), b.o.Rate))
+	b.edit(b.runRecord.Throttle(b.defaults(), b.o.Rate))
 	b.edit(balance.Begin(moves, b.topicConfigs))
 	for _, m := range moves {
 		_, p, _ := findPartition(img, m.ID)
@@ -346,8 +346,8 @@ func (b *balanceStep) beginMoves(moves []balance.Move) {
 }
 
 func (b *balanceStep) endRun() {
-	if b.running && len(b.journal.Moves) == 0 && len(b.batches) == 0 {
-		b.edit(b.journal.Close(b.defaults()))
+	if b.running && len(b.runRecord.Moves) == 0 && len(b.batches) == 0 {
+		b.edit(b.runRecord.Close(b.defaults()))
 		b.running = false
 		b.note("automatic balancing has ended and removed its throttles")
 	}

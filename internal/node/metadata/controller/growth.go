@@ -117,7 +117,7 @@ func (b *balanceStep) beginGrowth(moves []balance.Move, failure error) {
 		moves = slices.DeleteFunc(moves, func(m balance.Move) bool { return !isGrowing(img, m.ID) })
 		b.note(fmt.Sprintf("raising %d partition(s) that were created with fewer replicas than the default",
 			len(moves)))
-		b.edit(b.journal.Claim(balance.Controller, b.journal.Leaving))
+		b.edit(b.runRecord.Claim(balance.Controller, b.runRecord.Leaving))
 		b.running = true
 		b.beginMoves(moves)
 		return

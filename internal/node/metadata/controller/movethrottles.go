@@ -20,7 +20,7 @@ func (c *Core) releaseThrottles(nowMs int64, d *image.Delta, res *Result) {
 	b.disks = map[int32][]balance.Disk{} // each response counts once
 	l, err := moving.Read(img.Configs(image.ResourceBroker, ""))
 	b.firstSeen = dateStarts(l, b.firstSeen, now)
-	if err != nil || l.Empty() { // the balancer warns of a malformed journal
+	if err != nil || l.Empty() { // the balancer warns of a malformed run record
 		return
 	}
 	v := moving.View{

@@ -90,7 +90,7 @@ func (b *balanceStep) watchCopies() {
 	}
 	img, due := b.d.Image(), due(&b.progress.sampleMs, max(b.o.StallMs/samplesPerWindow, 1), b.nowMs)
 	copies, byBroker := map[copyKey]*replicaCopy{}, map[int32][]*replicaCopy{}
-	for _, e := range b.journal.Moves {
+	for _, e := range b.runRecord.Moves {
 		_, p, state := findPartition(img, e.ID)
 		if !e.Running(state) {
 			continue
@@ -151,7 +151,7 @@ func (b *balanceStep) throttleDelayMs(p *image.Partition) int64 {
 		t.Brokers[id] = balance.BrokerConfigs{Own: b.d.Image().Configs(image.ResourceBroker, strconv.Itoa(int(id)))}
 	}
 	rate := t.FindSlowest(balance.ID{}, balance.ListFlows(p.Replicas, p.Replicas), b.o.Rate)
-	return int64(len(b.journal.Moves)) * turnBytes * 1000 / max(rate, 1)
+	return int64(len(b.runRecord.Moves)) * turnBytes * 1000 / max(rate, 1)
 }
 
 // cancelStalled reverts a stalled move and leaves its partition out.

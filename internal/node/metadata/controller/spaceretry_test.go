@@ -40,15 +40,15 @@ func (e *surveyEnv) expectNoSurvey() {
 	}
 }
 
-func (e *surveyEnv) editJournal(change func(balance.Journal, map[string]string) []balance.Edit) {
+func (e *surveyEnv) editRunRecord(change func(balance.RunRecord, map[string]string) []balance.Edit) {
 	e.t.Helper()
 	var res Result
 	b := &balanceStep{d: image.NewDelta(e.img), res: &res}
-	journal, err := balance.ReadJournal(b.defaults())
+	runRecord, err := balance.ReadRunRecord(b.defaults())
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	b.edit(change(journal, b.defaults()))
+	b.edit(change(runRecord, b.defaults()))
 	e.apply(res)
 }
 
@@ -167,9 +167,9 @@ func TestRetryEndsWhenTheClusterIsEven(t *testing.T) {
 func TestRetryDoesNotResumeACancelledCommand(t *testing.T) {
 	e := newFullEnv(t)
 	e.free = ampleSpace
-	e.editJournal(func(j balance.Journal, _ map[string]string) []balance.Edit { return j.Claim("weir rebalance", nil) })
+	e.editRunRecord(func(j balance.RunRecord, _ map[string]string) []balance.Edit { return j.Claim("weir rebalance", nil) })
 	e.run(testSettleMs)
-	e.editJournal(balance.Journal.Close)
+	e.editRunRecord(balance.RunRecord.Close)
 	e.expectNoSurvey()
 }
 
@@ -182,6 +182,6 @@ func TestRetryEndsWhenItsRunIsCancelled(t *testing.T) {
 	if len(e.core.soft.balancer.spaceRetry.full) == 0 {
 		t.Fatal("the plan has not lacked space")
 	}
-	e.editJournal(balance.Journal.Close)
+	e.editRunRecord(balance.RunRecord.Close)
 	e.expectNoSurvey()
 }

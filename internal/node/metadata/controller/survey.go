@@ -163,7 +163,7 @@ func (b *balanceStep) adoptPlan(goal balance.Goal, out Schedule) {
 	} else {
 		b.note(fmt.Sprintf("automatic balancing moves %d partitions and copies %d bytes; dead brokers to replace: %v",
 			len(plan.Moves), plan.Copied(), dead))
-		b.edit(b.journal.Claim(balance.Controller, dead))
+		b.edit(b.runRecord.Claim(balance.Controller, dead))
 		b.uneven = b.uneven || len(b.batches) > 0 // they give way
 		b.batches, b.running, b.isPlanFresh = out.batches, true, true
 	}

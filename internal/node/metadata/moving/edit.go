@@ -60,7 +60,7 @@ func cover(s Start, moves []balance.Move, topics balance.TopicConfigs) (records,
 	moves = slices.DeleteFunc(slices.Clone(moves), func(m balance.Move) bool { return len(m.Adding()) == 0 })
 	for _, e := range balance.Begin(moves, topics) {
 		if e.Topic == "" {
-			entry := strings.TrimPrefix(e.Key, balance.JournalPrefix)
+			entry := strings.TrimPrefix(e.Key, balance.RunRecordPrefix)
 			records = append(records, record(s.key(balance.CopyRecord, entry)))
 		} else {
 			lists = append(lists, Edit{Edit: e})
@@ -85,7 +85,7 @@ func (l Ledger) SetRate(limit Limit, broker, current string, bytes int64) (edits
 	if current == r.bytes {
 		return nil, ""
 	}
-	if broker == "" && limit != BetweenDisks && !l.Journal.ForeignRate(l.defaults, balance.Side(limit)) {
+	if broker == "" && limit != BetweenDisks && !l.RunRecord.ForeignRate(l.defaults, balance.Side(limit)) {
 		r.before = ""
 	}
 	replaced = r.before
@@ -161,7 +161,7 @@ func (v View) hasEndedOnDisk(d DiskCopy) bool {
 func (l Ledger) Release(v View) (edits []Edit) {
 	var ended []balance.Entry
 	var defaults []Edit
-	copying, copyingOnDisk := !l.Journal.Empty(), false
+	copying, copyingOnDisk := !l.RunRecord.Empty(), false
 	for _, c := range l.Copies {
 		if v.hasEnded(c) {
 			ended, defaults = append(ended, c.Entry), append(defaults, forget(c.name))

@@ -172,9 +172,9 @@ func TestARunAndAMoveShareTheRate(t *testing.T) {
 		before := w.String()
 		steps := map[bool][2]func(){
 			true: {func() {
-				j := w.ledger().Journal
+				j := w.ledger().RunRecord
 				w.applyRun(append(j.Claim("run", nil), j.Throttle(w.configs[""], 100)...))
-			}, func() { w.applyRun(w.ledger().Journal.Close(w.configs[""])) }},
+			}, func() { w.applyRun(w.ledger().RunRecord.Close(w.configs[""])) }},
 			false: {func() { w.start(0, 100) }, func() { w.place(0, 2); w.tidy() }},
 		}
 		steps[runBeginsFirst][0]()

@@ -1,5 +1,5 @@
 // Package moving keeps the record of the throttles that weir move has set, and works out the configuration changes that
-// set and remove them. It is pure. Unlike a balance.Journal, the record has no owner: any number of moves run at once,
+// set and remove them. It is pure. Unlike a balance.RunRecord, the record has no owner: any number of moves run at once,
 // and any process may remove what the ended ones have left.
 package moving
 
@@ -14,9 +14,9 @@ import (
 	"weir/internal/node/metadata/balance"
 )
 
-// The records are cluster-wide broker defaults. As in the journal, everything is in their names:
+// The records are cluster-wide broker defaults. As in the run record, everything is in their names:
 //
-//	copy.STARTED.RATE.ENTRY                         a move between brokers; ENTRY is as in the journal
+//	copy.STARTED.RATE.ENTRY                         a move between brokers; ENTRY is as in the runRecord
 //	disk.STARTED.RATE.BROKER.PARTITION.HEX.TOPIC    a move to the log directory HEX
 //	rate.LIMIT.BYTES                                a cluster-wide rate where there was none
 //	replaced.LIMIT.BYTES.BEFORE.BROKER              a rate in place of someone else's; BROKER may be "all"
@@ -41,9 +41,9 @@ func (l Limit) Key() string { return balance.Side(l).RateKey() }
 
 // Ledger is what weir move has changed and not yet undone.
 type Ledger struct {
-	Copies  []Copy
-	Disks   []DiskCopy
-	Journal balance.Journal // of the balancing run beside it
+	Copies    []Copy
+	Disks     []DiskCopy
+	RunRecord balance.RunRecord // of the balancing run beside it
 
 	rates    []rate
 	defaults map[string]string
@@ -95,8 +95,8 @@ func (r rate) name() string {
 
 // Read finds the ledger among the cluster-wide broker defaults. It ignores records that it does not understand.
 func Read(defaults map[string]string) (Ledger, error) {
-	journal, err := balance.ReadJournal(defaults)
-	l := Ledger{Journal: journal, defaults: defaults}
+	runRecord, err := balance.ReadRunRecord(defaults)
+	l := Ledger{RunRecord: runRecord, defaults: defaults}
 	for _, key := range slices.Sorted(maps.Keys(defaults)) {
 		text, ok := strings.CutPrefix(key, balance.MoveKey())
 		if !ok {
@@ -118,7 +118,7 @@ func (l *Ledger) addCopy(key string, f []string) {
 	if len(f) != 3 {
 		return
 	}
-	j, err := balance.ReadJournal(map[string]string{balance.JournalPrefix + f[2]: ""})
+	j, err := balance.ReadRunRecord(map[string]string{balance.RunRecordPrefix + f[2]: ""})
 	if err == nil && len(j.Moves) == 1 {
 		l.Copies = append(l.Copies, Copy{j.Moves[0], Start{parse(f[0]), parse(f[1])}, key})
 	}
@@ -179,5 +179,5 @@ func (l Ledger) HasSet(r balance.Rate) bool {
 	isRecorded := slices.ContainsFunc(l.rates, func(own rate) bool {
 		return own.limit == Limit(r.Side) && own.broker == broker && parse(own.bytes) == r.Bytes
 	})
-	return isRecorded || r.Source == balance.OnCluster && !l.Journal.ForeignRate(l.defaults, r.Side)
+	return isRecorded || r.Source == balance.OnCluster && !l.RunRecord.ForeignRate(l.defaults, r.Side)
 }

@@ -33,7 +33,7 @@ func TestLongestMetadataIntervalsStayInTheFuture(t *testing.T) {
 
 func TestBalancerRecordsAreNotReportedAsMistypedKeys(t *testing.T) {
 	stall := balance.Stall{ID: balance.ID{Topic: "t"}, Purpose: balance.EveningOut}
-	for _, e := range append(balance.Journal{}.Claim(balance.Controller, []int32{1}), stall.Record()) {
+	for _, e := range append(balance.RunRecord{}.Claim(balance.Controller, []int32{1}), stall.Record()) {
 		if why := config.NotTaken(e.Key); why != "" {
 			t.Errorf("%s: %s", e.Key, why)
 		}

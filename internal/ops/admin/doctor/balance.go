@@ -24,7 +24,7 @@ func (r *reader) readBalancing(ctx context.Context) error {
 		defaults[c.Name] = ""
 	}
 	r.MoveLedger, err = moving.Read(defaults)
-	r.Balancing = r.MoveLedger.Journal
+	r.Balancing = r.MoveLedger.RunRecord
 	return err
 }
 

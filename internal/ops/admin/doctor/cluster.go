@@ -46,7 +46,7 @@ type Cluster struct {
 	ConnectFlags  string    // how it was reached, for the commands
 	Now           time.Time // when the examination began
 	Quorum        Quorum
-	Balancing     balance.Journal
+	Balancing     balance.RunRecord
 	MoveLedger    moving.Ledger // the throttles that weir move has set
 	Disks         map[int32][]balance.Disk
 	Growth        map[balance.ID]int64 // bytes written per second, during throttled moves

@@ -118,7 +118,7 @@ func TestReplace(t *testing.T) {
 }
 
 func TestADeadBrokerIsDecommissionedOnlyIfThatWouldWork(t *testing.T) {
-	journal, err := balance.ReadJournal(map[string]string{balance.JournalPrefix + "leaving.5": ""})
+	runRecord, err := balance.ReadRunRecord(map[string]string{balance.RunRecordPrefix + "leaving.5": ""})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestADeadBrokerIsDecommissionedOnlyIfThatWouldWork(t *testing.T) {
 		"nothing":         func(*Cluster) {},
 		"a second is out": func(c *Cluster) { c.Brokers[4].State = admin.Silent },
 		"hidden topics":   func(c *Cluster) { c.Unauthorized = true },
-		"another run":     func(c *Cluster) { c.Balancing = journal },
+		"another run":     func(c *Cluster) { c.Balancing = runRecord },
 		"a move": func(c *Cluster) {
 			c.Reassignments = []Reassignment{{Partition: Partition{Topic: "other"}}}
 		},

@@ -268,7 +268,7 @@ func (e *Engine) findWeakened(ctx context.Context, moves []Running, endsRun bool
 		if err != nil {
 			return nil, err
 		}
-		for _, entry := range l.Journal.Moves {
+		for _, entry := range l.RunRecord.Moves {
 			cancelled = append(cancelled, entry.Move)
 		}
 	}

@@ -73,7 +73,7 @@ func (r *runner) cancel(ctx context.Context) error {
 	} else {
 		r.restoreOrder(ctx, moves, 0)
 	}
-	if _, err := r.closeJournal(ctx); err != nil {
+	if _, err := r.closeRunRecord(ctx); err != nil {
 		return err
 	}
 	r.remarkf("cancelled; finished moves stay and the throttles of this run are removed. " +

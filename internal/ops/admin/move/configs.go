@@ -212,7 +212,7 @@ func (e *Engine) commit(ctx context.Context, edits []balance.Edit, before config
 
 func isInEffect(edit balance.Edit, before string, now map[string]string) bool {
 	value, isSet := now[edit.Key]
-	if edit.Topic == "" { // the values of a journal's keys are hidden
+	if edit.Topic == "" { // the values of a run record's keys are hidden
 		return isSet == (edit.Value != "") && (value == "" || value == edit.Value)
 	}
 	// Other moves may have changed the rest of the list meanwhile.

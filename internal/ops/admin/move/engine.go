@@ -1,11 +1,11 @@
 // Package move is the engine of all moves that a command or the console makes. It reviews plans, and starts, lists,
 // throttles and cancels moves, with Kafka's requests alone. Its only state is in the cluster, so any process can finish
-// what another has begun: the throttles of single moves (package moving), and the journal of a run (balance.Journal).
+// what another has begun: the throttles of single moves (package moving), and the record of a run (balance.RunRecord).
 //
 //	plan.go      plans for chosen replicas; place.go chooses their brokers, and rights.go checks the client's rights
 //	review.go    what any plan will do, in words
 //	run.go       starts moves, and follows them to their end
-//	journal.go   runs the plan of a rebalance or a decommission in batches; batch.go runs one of those
+//	runner.go    runs the plan of a rebalance or a decommission in batches; batch.go runs one of those
 //	events.go    what a run tells and asks its user; cordon.go keeps new replicas off the brokers that leave
 //	cancel.go    takes back moves; cancelrun.go takes back a whole run
 //	list.go      the running moves, and what holds them up; progress.go watches them over time

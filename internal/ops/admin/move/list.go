@@ -287,8 +287,8 @@ func (s snapshot) addDetails(r *Running) {
 	for _, c := range s.ledger.Copies {
 		adopt(c.Move, byMove)
 	}
-	for _, entry := range s.ledger.Journal.Moves {
-		adopt(entry.Move, nameRun(s.ledger.Journal))
+	for _, entry := range s.ledger.RunRecord.Moves {
+		adopt(entry.Move, nameRun(s.ledger.RunRecord))
 	}
 }
 
@@ -344,11 +344,11 @@ func (s snapshot) checkReceiver(r Running, broker int32) string {
 	return ""
 }
 
-func nameRun(j balance.Journal) string {
+func nameRun(rec balance.RunRecord) string {
 	switch {
-	case j.OwnedBy(balance.Controller):
+	case rec.OwnedBy(balance.Controller):
 		return "automatic balancing"
-	case len(j.Leaving) > 0:
+	case len(rec.Leaving) > 0:
 		return "weir decommission"
 	}
 	return "weir rebalance"

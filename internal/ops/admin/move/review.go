@@ -91,7 +91,7 @@ func (e *Engine) review(ctx context.Context, model *balance.Cluster, p Plan, isR
 		unread = append(unread, fmt.Sprintf("The throttles that are set could not be checked: %v.", err))
 	}
 	for _, side := range []balance.Side{balance.LeaderSide, balance.FollowerSide} {
-		if isRun && !l.Journal.ForeignRate(defaults, side) {
+		if isRun && !l.RunRecord.ForeignRate(defaults, side) {
 			delete(c.Throttles.Defaults, side.RateKey())
 		}
 	}

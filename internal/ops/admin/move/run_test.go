@@ -290,7 +290,7 @@ func TestCancelWarnsOfFallingBelowMinISR(t *testing.T) {
 
 func beginRebalance(s *fake.State) {
 	moves := slices.Concat(planCopy("t", 3, 4).Moves, planCopy("u", 3, 4).Moves)
-	s.Edit(balance.Journal{}.Claim("killed", nil)...)
+	s.Edit(balance.RunRecord{}.Claim("killed", nil)...)
 	s.Edit(balance.Begin(moves, configs{}.of)...)
 	fake.Reassign(&s.T, 3, 4)
 	fake.Reassign(&s.U, 3, 4)

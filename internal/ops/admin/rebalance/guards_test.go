@@ -115,8 +115,8 @@ func TestResumedRunKeepsItsThrottle(t *testing.T) {
 		fake.Run(t, func(c *fake.Cluster) {
 			c.Do(func(s *fake.State) {
 				if x.earlier > 0 {
-					s.Edit(balance.Journal{}.Claim("killed", nil)...)
-					s.Edit(balance.Journal{}.Throttle(nil, x.earlier)...)
+					s.Edit(balance.RunRecord{}.Claim("killed", nil)...)
+					s.Edit(balance.RunRecord{}.Throttle(nil, x.earlier)...)
 				}
 			})
 			p, err := Propose(c.Ctx, c.Client, Options{Rate: x.asked, IgnoreTraffic: true})

@@ -34,10 +34,10 @@ type Proposal struct {
 	Cluster    *balance.Cluster
 	Plan       balance.Plan
 	Review     move.Review
-	Unfinished balance.Journal // the run that executing would resume
-	Rate       int64           // the throttle that the run asks for
-	NoSample   error           // why traffic could not be measured
-	NoCordon   []int32         // the leaving brokers that cannot be cordoned
+	Unfinished balance.RunRecord // the run that executing would resume
+	Rate       int64             // the throttle that the run asks for
+	NoSample   error             // why traffic could not be measured
+	NoCordon   []int32           // the leaving brokers that cannot be cordoned
 
 	leaves bool
 }
@@ -55,12 +55,12 @@ func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error)
 	if err != nil {
 		return Proposal{}, err
 	}
-	p := Proposal{Unfinished: l.Journal, leaves: len(o.Leaving) > 0}
-	earlierRate := findRate(l.Journal, defaults)
+	p := Proposal{Unfinished: l.RunRecord, leaves: len(o.Leaving) > 0}
+	earlierRate := findRate(l.RunRecord, defaults)
 	p.Rate = cmp.Or(o.Rate, earlierRate, balance.DefaultRate)
-	if len(balance.Without(l.Journal.Leaving, o.Leaving...)) > 0 {
+	if len(balance.Without(l.RunRecord.Leaving, o.Leaving...)) > 0 {
 		return p, admin.Refusef("a decommission is unfinished: run weir decommission %s with --execute or --cancel",
-			cli.Join(l.Journal.Leaving, " "))
+			cli.Join(l.RunRecord.Leaving, " "))
 	}
 	var live []int32
 	p.Cluster, live, err = readCluster(ctx, c, e)
@@ -105,10 +105,10 @@ func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error)
 }
 
 // findRate returns the throttle that an unfinished run has set, or 0. Anyone else's stays in force in any case.
-func findRate(j balance.Journal, defaults map[string]string) int64 {
+func findRate(rec balance.RunRecord, defaults map[string]string) int64 {
 	for _, side := range []balance.Side{balance.LeaderSide, balance.FollowerSide} {
 		rate, err := strconv.ParseInt(defaults[side.RateKey()], 10, 64)
-		if err == nil && !j.ForeignRate(defaults, side) {
+		if err == nil && !rec.ForeignRate(defaults, side) {
 			return rate
 		}
 	}

@@ -37,7 +37,7 @@ func TestCancelFailsIfACordonRemains(t *testing.T) {
 	awaitOutput(t, "configs --alter --entity-type brokers --entity-name 2 --add-config cordoned.log.dirs=*"+at, 0, "")
 	defaults := " --entity-type brokers --entity-default" + at
 	record := func(cordon balance.Cordon) {
-		for _, e := range append(balance.Journal{}.Claim("killed", []int32{2}), cordon.Record()) {
+		for _, e := range append(balance.RunRecord{}.Claim("killed", []int32{2}), cordon.Record()) {
 			awaitOutput(t, "configs --alter --add-config "+e.Key+"=true"+defaults, 0, "")
 		}
 		awaitOutput(t, "configs --describe"+defaults, 0, cordon.Record().Key)
@@ -79,7 +79,7 @@ func TestRunEndsAlthoughAMovedPartitionGotAnotherReplica(t *testing.T) {
 	move := balance.Move{ID: balance.ID{Topic: "raised"}, From: []int32{1}, To: []int32{2}}
 	entry := balance.Begin([]balance.Move{move}, func(string) map[string]string { return nil })[0]
 	for _, action := range []string{"--execute", "--cancel"} {
-		for _, e := range append(balance.Journal{}.Claim("killed", nil), entry) {
+		for _, e := range append(balance.RunRecord{}.Claim("killed", nil), entry) {
 			awaitOutput(t, "configs --alter --add-config "+e.Key+"=true"+defaults, 0, "")
 		}
 		awaitOutput(t, "configs --describe"+defaults, 0, entry.Key)
@@ -101,7 +101,7 @@ func TestCancelRestoresTheOrderOfReplicasThatAreOutOfSync(t *testing.T) {
 	awaitOutput(t, "topics --describe --topic t"+at, 0, "Isr: 1\t")
 	move := balance.Move{ID: balance.ID{Topic: "t"}, From: []int32{2, 1}, To: []int32{1, 3}}
 	entry := balance.Begin([]balance.Move{move}, func(string) map[string]string { return nil })[0]
-	for _, e := range append(balance.Journal{}.Claim("killed", nil), entry) {
+	for _, e := range append(balance.RunRecord{}.Claim("killed", nil), entry) {
 		awaitOutput(t, "configs --alter --add-config "+e.Key+"=true"+defaults, 0, "")
 	}
 	awaitOutput(t, "configs --describe"+defaults, 0, entry.Key)

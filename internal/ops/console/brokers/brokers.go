@@ -239,9 +239,9 @@ func listPage(r *web.Request) (web.Page, error) {
 	brief, cancel := r.Briefly()
 	defer cancel()
 	all, disksErr := readAllDisks(brief, s)
-	journal, journalErr := readJournal(brief, 2*refresh)
+	runRecord, runRecordErr := readRunRecord(brief, 2*refresh)
 	if brief.Ctx.Err() != nil { // still loading: the list is useful without them, and a later refresh has them
-		disksErr, journalErr = nil, nil
+		disksErr, runRecordErr = nil, nil
 	}
 	var diskWarnings g.Group
 	for _, b := range s.Brokers {
@@ -262,9 +262,9 @@ func listPage(r *web.Request) (web.Page, error) {
 		diskWarnings,
 		web.Incomplete("Slow and drained brokers may not be marked", unlessDenied(s.ReportsErr)),
 		RenderNotices(r, s, s.Brokers...),
-		web.Incomplete("An unfinished rebalance would not be shown", unlessDenied(journalErr)),
-		g.If(!journal.Empty(), ui.Notice(ui.Info, describeRun(journal.Leaving)+" is unfinished", ui.NameLink(movesPath, "Show its progress"))),
-		g.If(journal.Empty() && len(s.Reassignments) > 0, ui.Notice(ui.Info,
+		web.Incomplete("An unfinished rebalance would not be shown", unlessDenied(runRecordErr)),
+		g.If(!runRecord.Empty(), ui.Notice(ui.Info, describeRun(runRecord.Leaving)+" is unfinished", ui.NameLink(movesPath, "Show its progress"))),
+		g.If(runRecord.Empty() && len(s.Reassignments) > 0, ui.Notice(ui.Info,
 			ui.Count(len(s.Reassignments), "partition")+" moving", ui.NameLink(movesPath, "Show the progress"))),
 		ui.Card("", listTable(r, s, all).Render(s.Brokers)),
 	)}

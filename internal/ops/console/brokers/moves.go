@@ -18,11 +18,11 @@ import (
 	"weir/internal/ops/console/web"
 )
 
-func readJournal(r *web.Request, maxAge time.Duration) (balance.Journal, error) {
-	j, err := web.Cached(r, "brokers.journal", maxAge, func(ctx context.Context, c *client.Client) (balance.Journal, error) {
+func readRunRecord(r *web.Request, maxAge time.Duration) (balance.RunRecord, error) {
+	j, err := web.Cached(r, "brokers.run", maxAge, func(ctx context.Context, c *client.Client) (balance.RunRecord, error) {
 		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 		defer cancel()
-		return move.ReadJournal(ctx, c)
+		return move.ReadRunRecord(ctx, c)
 	})
 	return j, web.Needs(err, "DESCRIBE_CONFIGS on the cluster")
 }
@@ -30,9 +30,9 @@ func readJournal(r *web.Request, maxAge time.Duration) (balance.Journal, error) 
 func movesPage(r *web.Request) (web.Page, error) {
 	j := jobsOf(r).latest()
 	running := j != nil && !wake.IsClosed(j.done)
-	journal, err := readJournal(r, time.Second/2)
-	if err == nil && j != nil && !running && !journal.Empty() { // the cached one may be from before the end
-		journal, err = move.ReadJournal(r.Ctx, r.Client)
+	runRecord, err := readRunRecord(r, time.Second/2)
+	if err == nil && j != nil && !running && !runRecord.Empty() { // the cached one may be from before the end
+		runRecord, err = move.ReadRunRecord(r.Ctx, r.Client)
 	}
 	listing, listErr := loadRunning(r)
 	moves := listing.Moves
@@ -41,8 +41,8 @@ func movesPage(r *web.Request) (web.Page, error) {
 	case running:
 		p := j.currentProgress()
 		content = g.Group{ui.CardWith(describeRun(j.leaving)+" is running", cancelButton(r), ui.Progress(p.Text, p.Copied, p.Total))}
-	case !journal.Empty():
-		content = g.Group{unfinished(r, journal)}
+	case !runRecord.Empty():
+		content = g.Group{unfinished(r, runRecord)}
 	case listErr == nil && len(moves) == 0:
 		content = g.Group{ui.Card("", ui.Empty("Nothing is being moved",
 			"Every move appears here, whoever starts it. To start one, open a topic or a partition."))}
@@ -59,7 +59,7 @@ func movesPage(r *web.Request) (web.Page, error) {
 		content = append(content, ui.Sentences(ui.Info, []string{gaps + "."}))
 	}
 	if j != nil && !running {
-		content = append(content, outcome(j, err == nil && journal.Empty()))
+		content = append(content, outcome(j, err == nil && runRecord.Empty()))
 	}
 	if j != nil && j.text() != "" {
 		content = append(content, ui.Card("Messages", ui.Pre(j.text())))
@@ -90,8 +90,8 @@ func outcome(j *job, clean bool) g.Node {
 	return ui.Notice(ui.Bad, run+" has stopped", ui.Pre(j.err.Error()), details)
 }
 
-// unfinished describes a run that this identity does not drive. The journal does not say whether its process is alive.
-func unfinished(r *web.Request, j balance.Journal) g.Node {
+// unfinished describes a run that this identity does not drive. The run record does not say whether its process is alive.
+func unfinished(r *web.Request, j balance.RunRecord) g.Node {
 	if slices.Contains(j.Owners, balance.Controller) {
 		return ui.Notice(ui.Info, "The controller is balancing the cluster", h.P(g.Text("It removes its throttles itself.")))
 	}
@@ -107,12 +107,12 @@ func unfinished(r *web.Request, j balance.Journal) g.Node {
 }
 
 func planCancel(r *web.Request) (*web.Change, error) {
-	journal, err := move.ReadJournal(r.Ctx, r.Client)
+	runRecord, err := move.ReadRunRecord(r.Ctx, r.Client)
 	if err != nil {
 		return nil, web.Needs(err, moveRights)
 	}
 	own := jobsOf(r).running()
-	if journal.Empty() && own == nil {
+	if runRecord.Empty() && own == nil {
 		return nil, web.NotFound("No rebalance or decommission is unfinished.")
 	}
 	warnings, err := move.ReviewCancelRun(r.Ctx, r.Client)
@@ -121,13 +121,13 @@ func planCancel(r *web.Request) (*web.Change, error) {
 	}
 	change := &web.Change{
 		Title: "Cancel the replica moves", Action: "Cancel the run", Back: movesPath, Command: r.Command("rebalance", "--cancel"),
-		Preview: ui.Notice(ui.Info, describeRun(journal.Leaving)+" is cancelled",
+		Preview: ui.Notice(ui.Info, describeRun(runRecord.Leaving)+" is cancelled",
 			g.Text("Moves in progress are reverted and finished ones stay. The run's throttles and cordons are removed.")),
 		Run: func(r *web.Request) (web.Result, error) {
 			if own != nil {
 				return cancelOwn(r, own)
 			}
-			return cancelOther(r, journal)
+			return cancelOther(r, runRecord)
 		},
 	}
 	change.ShowWarnings(warnings, "cancel")
@@ -141,24 +141,24 @@ func cancelOwn(r *web.Request, j *job) (web.Result, error) {
 	case <-r.Ctx.Done():
 		return web.Result{Text: "The cancellation has begun and is still reverting moves."}, nil
 	}
-	journal, err := move.ReadJournal(r.Ctx, r.Client)
+	runRecord, err := move.ReadRunRecord(r.Ctx, r.Client)
 	switch {
 	case !j.cancelled:
 		return web.Result{}, errors.New("the run had already ended")
-	case err == nil && !journal.Empty():
+	case err == nil && !runRecord.Empty():
 		err = errors.New("the run has stopped, but is not cleaned up:\n" + j.text())
 	}
 	return web.Result{Text: "The run was cancelled.", Details: ui.Pre(j.text())}, err
 }
 
-func cancelOther(r *web.Request, previewed balance.Journal) (web.Result, error) {
+func cancelOther(r *web.Request, previewed balance.RunRecord) (web.Result, error) {
 	c, err := r.Identity.Open()
 	if err != nil {
 		return web.Result{}, err
 	}
 	defer c.Close()
-	journal, err := move.ReadJournal(r.Ctx, c)
-	if err == nil && !slices.Equal(journal.Owners, previewed.Owners) {
+	runRecord, err := move.ReadRunRecord(r.Ctx, c)
+	if err == nil && !slices.Equal(runRecord.Owners, previewed.Owners) {
 		err = errors.New("the previewed run has ended or was taken over, so nothing was cancelled")
 	}
 	var log messages

@@ -46,8 +46,8 @@ func movesForm(r *web.Request, title, about, action string, field g.Node) web.Pa
 
 // renderRunThrottle leaves the field empty beside an unfinished run, so that resuming keeps that run's throttle.
 func renderRunThrottle(r *web.Request) g.Node {
-	journal, err := readJournal(r, 0)
-	if err == nil && journal.Empty() {
+	runRecord, err := readRunRecord(r, 0)
+	if err == nil && runRecord.Empty() {
 		return renderThrottleField(throttleText(r))
 	}
 	return ui.Input(ui.Field{

@@ -167,7 +167,7 @@ func (r *rebuild) listOwn() []*newPartition {
 }
 
 // writeLogs leaves this broker's replicas as a clean shutdown would.
-func (r *rebuild) writeLogs(ctx context.Context, finished *journal) error {
+func (r *rebuild) writeLogs(ctx context.Context, finished *finishedLogs) error {
 	parts := slices.DeleteFunc(r.listOwn(), func(p *newPartition) bool { return finished.kept[p] != nil })
 	dirs, err := measureDirs(r.FS, r.Node.LogDirs)
 	if err != nil {

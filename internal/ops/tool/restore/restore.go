@@ -22,7 +22,7 @@
 //	backupstate.go     the records for the group coordinator and the schema registry
 //	backupmetadata.go  the snapshot's records
 //	backuplogs.go      reads the logs, and spreads them over the directories
-//	backupjournal.go   lets a repeated rebuild keep its finished logs
+//	backupprogress.go  lets a repeated rebuild keep its finished logs
 //	backupwriter.go    writes one log
 package restore
 

@@ -265,7 +265,7 @@ func (w *world) rebalance() { w.startRun(nil, w.drawLife()) }
 func (w *world) decommission() {
 	leaving := []int32{pick(w.dice, w.brokers)}
 	w.Do(func(s *modelcluster.State) {
-		if j := w.readJournal(s); len(j.Leaving) > 0 {
+		if j := w.readRunRecord(s); len(j.Leaving) > 0 {
 			leaving = j.Leaving
 		}
 	})

@@ -199,7 +199,7 @@ func (w *world) failOver(s *modelcluster.State) {
 // liftCordons does what the commands have told the operator to do.
 func (w *world) liftCordons(s *modelcluster.State) {
 	for _, id := range w.brokers {
-		if w.cordoned[id] && !s.IsDown(id) && !slices.Contains(w.readJournal(s).Leaving, id) {
+		if w.cordoned[id] && !s.IsDown(id) && !slices.Contains(w.readRunRecord(s).Leaving, id) {
 			s.Logf("the operator lifts the cordon of broker %d", id)
 			s.SetConfig(image.Resource{Type: image.ResourceBroker, Name: fmt.Sprint(id)}, "cordoned.log.dirs", "")
 			delete(w.cordoned, id)
@@ -207,8 +207,8 @@ func (w *world) liftCordons(s *modelcluster.State) {
 	}
 }
 
-func (w *world) readJournal(s *modelcluster.State) balance.Journal {
-	j, err := balance.ReadJournal(s.Image.Configs(image.ResourceBroker, ""))
+func (w *world) readRunRecord(s *modelcluster.State) balance.RunRecord {
+	j, err := balance.ReadRunRecord(s.Image.Configs(image.ResourceBroker, ""))
 	if err != nil {
 		w.Error(err)
 	}
@@ -228,10 +228,10 @@ func (w *world) settle() {
 	})
 	w.awaitCommands()
 	for _, resumes := range []bool{w.dice.IntN(2) == 0, false} { // a run that cannot be resumed is cancelled
-		var j balance.Journal
+		var j balance.RunRecord
 		var wasKilled bool
 		w.Do(func(s *modelcluster.State) {
-			j = w.readJournal(s)
+			j = w.readRunRecord(s)
 			wasKilled = slices.ContainsFunc(w.commands, (*command).mayLeaveRun)
 		})
 		switch {
@@ -252,7 +252,7 @@ func (w *world) settle() {
 	w.await("the moves end", func(s *modelcluster.State) bool {
 		quietSeconds++
 		isResting := len(balance.ReadStalls(s.Image.Configs(image.ResourceBroker, ""))) > 0
-		if len(s.ListMoves()) > 0 || w.readJournal(s).OwnedBy(balance.Controller) || isResting {
+		if len(s.ListMoves()) > 0 || w.readRunRecord(s).OwnedBy(balance.Controller) || isResting {
 			quietSeconds = 0
 		}
 		return quietSeconds > 9*modelcluster.SettleSeconds

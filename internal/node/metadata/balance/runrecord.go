@@ -11,7 +11,7 @@ import (
 	"weir/internal/common/base/meaning"
 )
 
-// JournalPrefix begins the journal's keys among the cluster-wide broker defaults. Brokers store keys that they do not
+// RunRecordPrefix begins the run record's keys among the cluster-wide broker defaults. Brokers store keys that they do not
 // know but hide their values, so everything is in the names:
 //
 //	owner.OWNER
@@ -19,7 +19,7 @@ import (
 //	cordon.BROKER.xHEX                                 the earlier value of cordoned.log.dirs
 //	rate.SIDE.BYTES
 //	move.PARTITION.FROM.TO.LEADERS.FOLLOWERS.TOPIC     lists of broker ids, joined by "-"
-const JournalPrefix = meaning.BalancingPrefix
+const RunRecordPrefix = meaning.BalancingPrefix
 
 // Owner identifies the process that drives a run.
 type Owner string
@@ -51,9 +51,9 @@ func (s Side) RateKey() string {
 // ReplicasKey is the topic key that lists the side's throttled replicas.
 func (s Side) ReplicasKey() string { return string(s) + ".replication.throttled.replicas" }
 
-// Journal records what a run has changed, so that any process can finish or undo exactly that. An entry is written
+// RunRecord records what a run has changed, so that any process can finish or undo exactly that. An entry is written
 // before its change and deleted after the change is undone.
-type Journal struct {
+type RunRecord struct {
 	Owners  []Owner // several only if processes started at the same moment
 	Leaving []int32
 	Cordons []Cordon
@@ -81,69 +81,69 @@ type rate struct {
 }
 
 // Empty reports whether no run is recorded.
-func (j Journal) Empty() bool { return len(j.keys) == 0 }
+func (rec RunRecord) Empty() bool { return len(rec.keys) == 0 }
 
 // OwnedBy reports whether o drives the run. Of several owners the first in sort order wins.
-func (j Journal) OwnedBy(o Owner) bool { return len(j.Owners) > 0 && j.Owners[0] == o }
+func (rec RunRecord) OwnedBy(o Owner) bool { return len(rec.Owners) > 0 && rec.Owners[0] == o }
 
-// ReadJournal finds the journal among the cluster-wide broker defaults.
-func ReadJournal(defaults map[string]string) (Journal, error) {
-	var j Journal
+// ReadRunRecord finds the run record among the cluster-wide broker defaults.
+func ReadRunRecord(defaults map[string]string) (RunRecord, error) {
+	var rec RunRecord
 	for _, key := range slices.Sorted(maps.Keys(defaults)) {
-		if text, ok := strings.CutPrefix(key, JournalPrefix); ok {
-			if j.add(strings.SplitN(text, ".", 7)) != key {
-				return Journal{}, fmt.Errorf("the broker default %.300q is not a balancing record; delete it with weir configs", key)
+		if text, ok := strings.CutPrefix(key, RunRecordPrefix); ok {
+			if rec.add(strings.SplitN(text, ".", 7)) != key {
+				return RunRecord{}, fmt.Errorf("the broker default %.300q is not a balancing record; delete it with weir configs", key)
 			}
-			j.keys = append(j.keys, key)
+			rec.keys = append(rec.keys, key)
 		}
 	}
-	return j, nil
+	return rec, nil
 }
 
 // add parses one entry and returns its key, which differs from the input if that was malformed.
-func (j *Journal) add(f []string) string {
+func (rec *RunRecord) add(f []string) string {
 	if len(f) < 2 {
 		return ""
 	}
 	switch number := parseIDs(f[1]); {
 	case f[0] == "owner":
-		j.Owners = append(j.Owners, Owner(f[1]))
+		rec.Owners = append(rec.Owners, Owner(f[1]))
 		return Owner(f[1]).key()
 	case f[0] == "rate" && len(f) == 3 && (Side(f[1]) == LeaderSide || Side(f[1]) == FollowerSide):
 		r := rate{Side(f[1]), f[2]}
-		j.rates = append(j.rates, r)
+		rec.rates = append(rec.rates, r)
 		return r.key()
 	case len(number) != 1:
 	case f[0] == "leaving":
-		j.Leaving = append(j.Leaving, number[0])
+		rec.Leaving = append(rec.Leaving, number[0])
 		return leavingKey(number[0])
 	case f[0] == "cordon" && len(f) == 3:
 		if before, err := hex.DecodeString(strings.TrimPrefix(f[2], "x")); err == nil {
 			c := Cordon{number[0], string(before)}
-			j.Cordons = append(j.Cordons, c)
+			rec.Cordons = append(rec.Cordons, c)
 			return c.key()
 		}
 	case f[0] == "move" && len(f) == 7 && f[2] != "" && f[3] != "" && f[6] != "":
 		e := Entry{Move{ID: ID{Topic: f[6], Partition: number[0]}, From: parseIDs(f[2]), To: parseIDs(f[3])}, parseIDs(f[4]), parseIDs(f[5])}
-		j.Moves = append(j.Moves, e)
+		rec.Moves = append(rec.Moves, e)
 		return e.key()
 	}
 	return ""
 }
 
-func leavingKey(id int32) string { return fmt.Sprintf("%sleaving.%d", JournalPrefix, id) }
+func leavingKey(id int32) string { return fmt.Sprintf("%sleaving.%d", RunRecordPrefix, id) }
 
-// lint: the rest of a journal's key is its data, which Journal.add parses
-func (o Owner) key() string { return JournalPrefix + "owner." + string(o) }
+// lint: the rest of a run record's key is its data, which RunRecord.add parses
+func (o Owner) key() string { return RunRecordPrefix + "owner." + string(o) }
 
-func (r rate) key() string { return fmt.Sprintf("%srate.%s.%s", JournalPrefix, r.side, r.bytes) }
+func (r rate) key() string { return fmt.Sprintf("%srate.%s.%s", RunRecordPrefix, r.side, r.bytes) }
 
 func (c Cordon) key() string {
-	return fmt.Sprintf("%scordon.%d.x%x", JournalPrefix, c.Broker, c.Before)
+	return fmt.Sprintf("%scordon.%d.x%x", RunRecordPrefix, c.Broker, c.Before)
 }
 
 func (e Entry) key() string {
-	return fmt.Sprintf("%smove.%d.%s.%s.%s.%s.%s", JournalPrefix, e.Partition,
+	return fmt.Sprintf("%smove.%d.%s.%s.%s.%s.%s", RunRecordPrefix, e.Partition,
 		joinIDs(e.From), joinIDs(e.To), joinIDs(e.leaders), joinIDs(e.followers), e.Topic)
 }
 

@@ -29,7 +29,7 @@ var (
 	errKeepsChanging = errors.New("the leaving brokers still have replicas, because the cluster keeps changing")
 )
 
-// Run is a rebalance or a decommission. It has one owner at a time, who records each change in the journal first.
+// Run is a rebalance or a decommission. It has one owner at a time, who records each change in the run record first.
 type Run struct {
 	Plan    Plan
 	Leaving []int32
@@ -60,9 +60,9 @@ func newRunner(e *Engine, run Run) *runner {
 	return r
 }
 
-// state is the journal with the defaults that hold it.
+// state is the run record with the defaults that hold it.
 type state struct {
-	balance.Journal
+	balance.RunRecord
 	defaults map[string]string
 }
 
@@ -75,16 +75,16 @@ func (s state) listMoves() (moves []balance.Move) {
 
 func (e *Engine) readState(ctx context.Context) (state, error) {
 	l, defaults, err := e.ReadLedger(ctx)
-	return state{l.Journal, defaults}, err
+	return state{l.RunRecord, defaults}, err
 }
 
-// ReadJournal returns the cluster's record of an unfinished run.
-func ReadJournal(ctx context.Context, c *client.Client) (balance.Journal, error) {
+// ReadRunRecord returns the cluster's record of an unfinished run.
+func ReadRunRecord(ctx context.Context, c *client.Client) (balance.RunRecord, error) {
 	s, err := newEngine(c).readState(ctx)
-	return s.Journal, err
+	return s.RunRecord, err
 }
 
-// whileOwner retries a step with the current journal, as long as the run belongs to this process.
+// whileOwner retries a step with the current run record, as long as the run belongs to this process.
 func (r *runner) whileOwner(ctx context.Context, step func(state) error) error {
 	return retry(ctx, func() error {
 		s, err := r.readState(ctx)
@@ -143,7 +143,7 @@ func (r *runner) execute(ctx context.Context, s state) error {
 	if err := r.reachGoal(ctx); err != nil {
 		return err
 	}
-	cordons, err := r.closeJournal(ctx)
+	cordons, err := r.closeRunRecord(ctx)
 	if err != nil {
 		return err
 	}
@@ -318,8 +318,8 @@ func (r *runner) runPlan(ctx context.Context) error {
 	return nil
 }
 
-// closeJournal removes the run's rates and records, and returns its cordons.
-func (r *runner) closeJournal(ctx context.Context) (cordons []balance.Cordon, _ error) {
+// closeRunRecord removes the run's rates and records, and returns its cordons.
+func (r *runner) closeRunRecord(ctx context.Context) (cordons []balance.Cordon, _ error) {
 	err := r.whileOwner(ctx, func(s state) error {
 		cordons = s.Cordons
 		return r.commit(ctx, s.Close(s.defaults), nil)
@@ -331,7 +331,7 @@ func (r *runner) closeJournal(ctx context.Context) (cordons []balance.Cordon, _ 
 	return cordons, nil
 }
 
-// releaseBrokerRates removes the rates of single brokers, which outlast the journal. The run has ended, so it only
+// releaseBrokerRates removes the rates of single brokers, which outlast the run record. The run has ended, so it only
 // warns of those that stay.
 func (r *runner) releaseBrokerRates(ctx context.Context) {
 	var l moving.Ledger
@@ -346,7 +346,7 @@ func (r *runner) releaseBrokerRates(ctx context.Context) {
 		l, _, err = r.ReadLedger(ctx)
 		return err
 	})
-	isNeeded := len(l.Copies)+len(l.Disks) > 0 || !l.Journal.Empty()
+	isNeeded := len(l.Copies)+len(l.Disks) > 0 || !l.RunRecord.Empty()
 	if err != nil {
 		r.remarkf("Warning: throttles may remain on single brokers, which weir move wait removes: %v", err)
 	} else if len(l.Brokers()) > 0 && !isNeeded {

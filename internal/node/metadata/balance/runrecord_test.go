@@ -31,8 +31,8 @@ func (s *store) apply(edits []Edit) {
 	}
 }
 
-func (s *store) journal(t *testing.T) Journal {
-	j, err := ReadJournal(s.values[""])
+func (s *store) runRecord(t *testing.T) RunRecord {
+	j, err := ReadRunRecord(s.values[""])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,19 +40,19 @@ func (s *store) journal(t *testing.T) Journal {
 }
 
 func (s *store) begin(t *testing.T) {
-	s.apply(s.journal(t).Claim("first", []int32{2}))
-	s.apply(s.journal(t).Throttle(s.values[""], 100))
+	s.apply(s.runRecord(t).Claim("first", []int32{2}))
+	s.apply(s.runRecord(t).Throttle(s.values[""], 100))
 	s.apply(Begin([]Move{
 		{ID: ID{Topic: "a.b", Partition: 0}, From: []int32{1, 2}, To: []int32{1, 3}},
 		{ID: ID{Topic: "c", Partition: 4}, From: []int32{2}, To: []int32{3}},
 	}, s.topic))
-	s.apply(s.journal(t).Claim("second", []int32{2}))
-	s.apply(s.journal(t).Throttle(s.values[""], 200))
+	s.apply(s.runRecord(t).Claim("second", []int32{2}))
+	s.apply(s.runRecord(t).Throttle(s.values[""], 200))
 }
 
 func (s *store) end(t *testing.T) {
-	s.apply(Release(s.journal(t).Moves, s.topic))
-	s.apply(s.journal(t).Close(s.values[""]))
+	s.apply(Release(s.runRecord(t).Moves, s.topic))
+	s.apply(s.runRecord(t).Close(s.values[""]))
 }
 
 func TestRunIsUndoneAfterAKillAtAnyEdit(t *testing.T) {
@@ -61,8 +61,8 @@ func TestRunIsUndoneAfterAKillAtAnyEdit(t *testing.T) {
 		s.begin(t)
 		s.end(t)
 		finished, s.budget = s.budget > 0, math.MaxInt
-		if j := s.journal(t); !j.Empty() && len(j.Owners) == 0 {
-			t.Fatalf("after %d edits the journal has no owner", budget)
+		if j := s.runRecord(t); !j.Empty() && len(j.Owners) == 0 {
+			t.Fatalf("after %d edits the run record has no owner", budget)
 		}
 		if s.end(t); !reflect.DeepEqual(s.values, newStore(0).values) {
 			t.Fatalf("killed after %d edits: %v", budget, s.values)
@@ -74,7 +74,7 @@ func TestThrottlesSetDuringARunStay(t *testing.T) {
 	s := newStore(math.MaxInt)
 	s.begin(t)
 	rateKey, listKey := FollowerSide.RateKey(), FollowerSide.ReplicasKey()
-	if s.values[""][rateKey] != "200" || s.values["c"][listKey] != "4:3" || !s.journal(t).OwnedBy("second") {
+	if s.values[""][rateKey] != "200" || s.values["c"][listKey] != "4:3" || !s.runRecord(t).OwnedBy("second") {
 		t.Fatal(s.values)
 	}
 	s.apply([]Edit{{"", rateKey, "5"}, {"c", listKey, "4:3, 1:1"}})
@@ -83,14 +83,14 @@ func TestThrottlesSetDuringARunStay(t *testing.T) {
 	}
 }
 
-func FuzzReadJournal(f *testing.F) {
+func FuzzReadRunRecord(f *testing.F) {
 	for _, seed := range []string{"owner.x", "leaving.01", "cordon.1.x2f", "rate.leader.5", "move.0.1-2.1-3..3.a.b", "move.0.1.x...t", ""} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		s := newStore(math.MaxInt)
-		s.values[""] = map[string]string{JournalPrefix + text: ""}
-		j, err := ReadJournal(s.values[""])
+		s.values[""] = map[string]string{RunRecordPrefix + text: ""}
+		j, err := ReadRunRecord(s.values[""])
 		if err != nil {
 			return
 		}

@@ -17,13 +17,13 @@ func logOutput() io.Writer {
 	if err != nil || os.Getenv("JOURNAL_STREAM") != fmt.Sprintf("%d:%d", stat.Dev, stat.Ino) {
 		return os.Stderr
 	}
-	return journalWriter{to: os.Stderr}
+	return journaldWriter{to: os.Stderr}
 }
 
-// journalWriter puts a syslog priority before each line, which the journal removes. Each write is one whole message.
-type journalWriter struct{ to io.Writer }
+// journaldWriter puts a syslog priority before each line, which journald removes. Each write is one whole message.
+type journaldWriter struct{ to io.Writer }
 
-func (w journalWriter) Write(message []byte) (int, error) {
+func (w journaldWriter) Write(message []byte) (int, error) {
 	priority := findPriority(message)
 	var out []byte
 	for line := range bytes.Lines(message) {
