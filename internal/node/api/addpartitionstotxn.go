@@ -135,7 +135,7 @@ func (h *AddPartitionsToTxn) answer(ctx context.Context, version int16, q *kmsg.
 		}
 		return out
 	}
-	if !h.admitProducer(ctx, img, q, ps) {
+	if !h.reserveProducerID(ctx, img, q, ps) {
 		fill(kerr.CoordinatorLoadInProgress)
 		return out
 	}

@@ -146,7 +146,7 @@ func (h *DeleteRecords) wait(ctx context.Context, timeout time.Duration, waits [
 type signal chan struct{}
 
 // Changed wakes.
-func (s signal) Changed(*partition.Replica, partition.News) {
+func (s signal) Changed(*partition.Replica, partition.Change) {
 	select {
 	case s <- struct{}{}:
 	default:

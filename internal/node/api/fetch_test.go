@@ -144,7 +144,7 @@ func TestOneProduceIsOneFetch(t *testing.T) {
 		default:
 		}
 		s.write(t.Context(), &partitionWrite{topic: topic, part: &pt.Partitions[1], row: s.addRow(1)})
-		s.notifyWatchers()
+		s.startSyncsAndNotify()
 		res := <-done
 		if got := rows(res); len(got) != 2 {
 			t.Errorf("got %+v", got)

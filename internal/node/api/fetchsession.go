@@ -101,7 +101,7 @@ func newFetchSession(follower bool) *fetchSession {
 
 // Changed puts the partition on the list of those to read. A follower does not wake for a high watermark, which alone is
 // no reason to answer it: it goes with the next answer.
-func (p *fetchPart) Changed(_ *partition.Replica, n partition.News) {
+func (p *fetchPart) Changed(_ *partition.Replica, n partition.Change) {
 	p.s.enqueue(p)
 	if n != partition.Committed || !p.s.follower {
 		p.s.rouse()

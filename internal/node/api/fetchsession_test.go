@@ -183,7 +183,7 @@ func TestForgottenPartitionsAreNotWatched(t *testing.T) {
 func TestFollowersSleepThroughHighWatermarks(t *testing.T) {
 	for _, x := range []struct {
 		follower bool
-		news     partition.News
+		news     partition.Change
 		woken    bool
 	}{
 		{true, partition.Committed, false},

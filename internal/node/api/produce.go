@@ -18,7 +18,7 @@ import (
 	"weir/internal/node/storage/producer"
 )
 
-// Each partition of a produce is admitted (produceadmit.go), appended (produceappend.go) and answered
+// Each partition of a produce is checked (produceprecheck.go), appended (produceappend.go) and answered
 // (produceresponse.go). README.md lists the places where a request can wait.
 
 // Produce appends record batches (API key 0), versions 0–13.
@@ -82,7 +82,7 @@ type produceState struct {
 	failed  bool               // some row has an error other than the Checker's refusal
 	leaders map[int32]struct{} // the brokers that error rows name
 
-	// appended lists the replicas that have taken a batch. It is constant once appendAll has called NotifyAfterBurst,
+	// appended lists the replicas that have taken a batch. It is constant once appendAll has called RunAfterBurst,
 	// because a timer may then read it.
 	appended       []*partition.Replica
 	commits        partition.CommitGroup
@@ -105,7 +105,7 @@ type partitionWrite struct {
 	batch sequencedBatch
 	row   *kmsg.ProduceResponseTopicPartition
 
-	// These are valid after admit has succeeded.
+	// These are valid after checkWrite has succeeded.
 	replica *partition.Replica
 	guard   producer.Guard
 }
@@ -142,7 +142,7 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	if err := s.checkCutOff(); err != nil {
 		return wire.Fail{Err: err}
 	}
-	requestErr := s.admitTransaction(ctx)
+	requestErr := s.verifyTransaction(ctx)
 	if errors.Is(requestErr, txnruntime.ErrStalled) {
 		return wire.Fail{Err: requestErr}
 	}
@@ -177,9 +177,9 @@ func (s *produceState) appendAll(ctx context.Context, requestErr error) {
 		s.appendTopic(ctx, &s.req.Topics[i], repeats, requestErr)
 	}
 	if len(s.waits) > 0 {
-		s.conn.NotifyAfterBurst(s.notifyWatchers)
+		s.conn.RunAfterBurst(s.startSyncsAndNotify)
 	} else {
-		s.notifyWatchers()
+		s.startSyncsAndNotify()
 	}
 }
 
@@ -211,9 +211,9 @@ func (s *produceState) appendTopic(
 	s.addTopic(t, firstRow)
 }
 
-// write admits one batch, appends it, and records the outcome in its row.
+// write checks one batch, appends it, and records the outcome in its row.
 func (s *produceState) write(ctx context.Context, w *partitionWrite) {
-	if err := s.admit(w); err != nil {
+	if err := s.checkWrite(w); err != nil {
 		s.fail(w.row, err)
 		return
 	}
@@ -233,9 +233,9 @@ func (s *produceState) write(ctx context.Context, w *partitionWrite) {
 	s.recordAppend(w, appended)
 }
 
-// notifyWatchers wakes the fetches that wait for the new records, and starts their sync.
-func (s *produceState) notifyWatchers() {
+// startSyncsAndNotify starts the sync of the new records, and wakes the fetches that wait for them.
+func (s *produceState) startSyncsAndNotify() {
 	for _, r := range s.appended {
-		r.Tell()
+		r.StartSyncAndNotify()
 	}
 }

@@ -13,11 +13,11 @@ import (
 	"weir/internal/node/storage/producer"
 )
 
-// appendBatch appends an admitted batch. It repeats an append for two reasons, once for each, and appendChecked does
+// appendBatch appends a checked batch. It repeats an append for two reasons, once for each, and appendChecked does
 // for a third. A refused append has written nothing, so a repeat cannot store a batch twice.
 func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (partition.Appended, error) {
 	request := partition.AppendRequest{
-		Records: w.part.Records, Version: s.req.Version, Acks: s.acks, Quiet: true,
+		Records: w.part.Records, Version: s.req.Version, Acks: s.acks, CallerStartsSync: true,
 		Guard: w.guard, Unverified: s.isUnverified, Client: s.conn.Address(),
 	}
 	// A producer with acks=0 may close its connection as soon as it has sent, and never sends a batch again.
@@ -43,7 +43,7 @@ func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (part
 	}
 
 	// The producer's previous batches may have been lost with the tail of the log.
-	if err := s.admitAfterLoss(w, &request, err); err != nil {
+	if err := s.allowGapAfterLoss(w, &request, err); err != nil {
 		return partition.Appended{}, err
 	}
 	return s.appendChecked(ctx, w, request)
@@ -107,9 +107,9 @@ func (s *produceState) awaitFailover(ctx context.Context, t *image.Topic, leader
 	return s.img != old
 }
 
-// admitAfterLoss prepares a request to be repeated if a loss explains the gap in its sequence numbers. Otherwise it
+// allowGapAfterLoss prepares a request to be repeated if a loss explains the gap in its sequence numbers. Otherwise it
 // returns the error for the client.
-func (s *produceState) admitAfterLoss(w *partitionWrite, request *partition.AppendRequest, refusal error) error {
+func (s *produceState) allowGapAfterLoss(w *partitionWrite, request *partition.AppendRequest, refusal error) error {
 	isRetry := s.handler.isRetry(w.batch)
 	id := image.PartitionID{Topic: w.replica.TopicID(), Partition: w.replica.ID()}
 	loss := s.img.Losses(id).Last()

@@ -170,7 +170,7 @@ func TestLossExcusesOnlyTheGapThatItExplains(t *testing.T) {
 		w := &partitionWrite{replica: r.replica(0), batch: identifyBatch(&s.req.Topics[0], part)}
 		s.handler.noteOutcome(w.batch, kerr.NotLeaderForPartition.Code) // so that this is a retry
 		request := partition.AppendRequest{Records: test.records, Version: 12}
-		err := s.admitAfterLoss(w, &request, test.refusal)
+		err := s.allowGapAfterLoss(w, &request, test.refusal)
 		if !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", name, err, test.want)
 		}

@@ -66,7 +66,7 @@ func (s *produceState) recordRefusal(w *partitionWrite, err error) {
 	s.fail(w.row, err)
 	// With acks=0 any error closes the connection, so there is nothing to confirm.
 	if w.row.ErrorCode == kerr.OutOfOrderSequenceNumber.Code && s.acks != partition.AcksNone {
-		before, _ := w.topic.Partition(w.part.Partition) // admit has checked that it exists
+		before, _ := w.topic.Partition(w.part.Partition) // checkWrite has checked that it exists
 		id := image.PartitionID{Topic: w.topic.ID, Partition: w.part.Partition}
 		s.sequenceErrors = append(s.sequenceErrors, sequenceError{id, before.LeaderEpoch, w.replica, w.row, err})
 	} else {

@@ -35,7 +35,7 @@ func (s *produceState) awaitEndOfStall(ctx context.Context, r *partition.Replica
 	if s.stallEnd.IsZero() {
 		s.stallEnd = c.Now().Add(produceTimeout(s.req))
 	}
-	s.notifyWatchers() // the request's earlier partitions need not wait
+	s.startSyncsAndNotify() // the request's earlier partitions need not wait
 	for ctx.Err() == nil && c.Now().Before(s.stallEnd) {
 		if !s.handler.CutOff.cannotCommit(r) {
 			return true

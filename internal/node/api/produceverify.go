@@ -164,7 +164,7 @@ func (x *verification) start(p *verifying) {
 	*p.row = verified{}
 	p.replica, p.row.err = find(x.s.img, x.s.handler.Replicas, p.topic, p.tp.Partition)
 	if p.row.err == nil {
-		p.row.err = x.s.call.admitProducer(p.replica, p.batch)
+		p.row.err = x.s.call.reserveProducerID(p.replica, p.batch)
 	}
 	if p.row.err == nil {
 		p.row.guard, p.row.err = p.replica.StartVerification(x.is.ProducerID, p.batch.BaseSequence(), x.is.Epoch, x.add)

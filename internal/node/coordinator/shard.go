@@ -86,7 +86,7 @@ func (s *shard[C, S, R]) ready() error {
 }
 
 // Changed is partition.Watcher: the high watermark or the role has moved.
-func (s *shard[C, S, R]) Changed(*partition.Replica, partition.News) { s.kick(false) }
+func (s *shard[C, S, R]) Changed(*partition.Replica, partition.Change) { s.kick(false) }
 
 // close ends the shard: it is told to whoever waits. It does not wait for that.
 func (s *shard[C, S, R]) close() {

@@ -69,9 +69,9 @@ func (c *Conn) rejoinBurst(w *pendingWaiter, started time.Time) {
 
 func (b *burst) countResponse() { b.released.Add(1) }
 
-// NotifyAfterBurst is for the handler of a Produce that waits for its commit. It calls notify now, or, if the client is expected
-// to send more at once, after those requests and within burstMaxDelay.
-func (c *Conn) NotifyAfterBurst(notify func()) {
+// RunAfterBurst is for the handler of a Produce that waits for its commit. It calls notify now, or, if the client is
+// expected to send more at once, after those requests and within burstMaxDelay.
+func (c *Conn) RunAfterBurst(notify func()) {
 	b := &c.burst
 	expected := b.released.Load() // including this request
 	if expected > 0 {

@@ -89,7 +89,7 @@ func TestBurstHoldsNotificationsOnlyForExpectedRequests(t *testing.T) {
 				var held atomic.Int32
 				b.s.o.Handler = handlerFunc(func(ctx context.Context, c *Conn, h wire.Header, _ []byte) wire.Response {
 					held.Add(1)
-					c.NotifyAfterBurst(func() { held.Add(-1) })
+					c.RunAfterBurst(func() { held.Add(-1) })
 					p := b.hold(ctx, h).(wire.Pending)
 					p.Canceled = ctx.Done()
 					return p

@@ -49,9 +49,9 @@ func newLeader(t *testing.T, c clock.Clock) *fakeLeader {
 	return l
 }
 
-func (l *fakeLeader) Changed(*partition.Replica, partition.News) { wake.Signal(l.changed) }
-func (l *fakeLeader) Closed() bool                               { return false }
-func (l *fakeLeader) Close()                                     {}
+func (l *fakeLeader) Changed(*partition.Replica, partition.Change) { wake.Signal(l.changed) }
+func (l *fakeLeader) Closed() bool                                 { return false }
+func (l *fakeLeader) Close()                                       {}
 
 // leaderConnection is listed in its leader's clients until it is closed.
 type leaderConnection struct {

@@ -97,7 +97,8 @@ func TestRecordsAreCommittedWithoutRoomForWhatDescribesThem(t *testing.T) {
 		faults.Set(errfs.Rule{Op: errfs.Write, Path: file, Err: syscall.ENOSPC})
 		r := e.get(t1, 0)
 		for range 2 {
-			a, err := r.AppendAsLeader(partition.AppendRequest{Records: singleRecord(), Version: 9, Quiet: true})
+			request := partition.AppendRequest{Records: singleRecord(), Version: 9, CallerStartsSync: true}
+			a, err := r.AppendAsLeader(request)
 			e.noError(err)
 			commit, err := r.WaitCommitted(a)
 			e.noError(err)

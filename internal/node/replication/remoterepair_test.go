@@ -36,7 +36,8 @@ func TestOnlyReplicaRepairsItselfFromRemoteStorage(t *testing.T) {
 			mine := e.get(t1, 0)
 			e.produce(mine, "x")
 			wantTiers(t, mine, 0, 2, end+1)
-			reported := slices.ContainsFunc(board.Notices(), func(n notice.Notice) bool { return n.Kind == notice.RemoteTailLost })
+			isLoss := func(n notice.Notice) bool { return n.Kind == notice.RemoteTailLost }
+			reported := slices.ContainsFunc(board.Notices(), isLoss)
 			if reported != (end == 2) {
 				t.Errorf("without %v: %+v", lost, board.Notices())
 			}

@@ -87,11 +87,11 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 	if a.Refusal != nil {
 		return Appended{}, a.Refusal
 	}
-	if err := l.admitRecords(in.bytes); err != nil {
+	if err := l.takeDiskSpace(in.bytes); err != nil {
 		return Appended{}, err
 	}
 	// This comes second, so that a disk that is full all the same is still handed over.
-	if err := l.admitGrowth(in.bytes, a); err != nil {
+	if err := l.checkTopicGrowth(in.bytes, a); err != nil {
 		return Appended{}, err
 	}
 	if err := l.maybeRollLocked(&in); err != nil {
@@ -121,12 +121,17 @@ func (l *Log) scan(b []byte, a Append, logEnd int64) (incoming, error) {
 		if err != nil {
 			return in, &BadBatchError{l.name, err}
 		}
-		first, stop, err := l.admit(e, a, next)
+		first := next
+		if a.Assign {
+			err = l.stampBatch(e, next, a.LeaderEpoch)
+		} else {
+			if e.LeaderEpoch() > a.LeaderEpoch { // the leader has been replaced since the follower asked
+				break
+			}
+			first, err = l.checkCopiedBatch(e, next)
+		}
 		if err != nil {
 			return in, err
-		}
-		if stop {
-			break
 		}
 		if len(in.bytes) == 0 {
 			in.first = first
@@ -145,32 +150,32 @@ func (l *Log) scan(b []byte, a Append, logEnd int64) (incoming, error) {
 	return in, nil
 }
 
-// admit prepares one batch and returns its first offset; stop leaves it and
-// all that follow out.
-func (l *Log) admit(e batch.Entry, a Append, next int64) (first int64, stop bool, err error) {
+// stampBatch writes the base offset and the leader epoch into a batch that a leader appends.
+func (l *Log) stampBatch(e batch.Entry, baseOffset int64, leaderEpoch int32) error {
 	v2, ok := e.Batch()
-	if a.Assign {
-		if !ok {
-			return 0, false, &BadBatchError{l.name, fmt.Errorf("magic %d in an append of a leader", e.Magic())}
-		}
-		v2.SetBaseOffset(next)
-		v2.SetLeaderEpoch(a.LeaderEpoch)
-		return next, false, nil
+	if !ok {
+		return &BadBatchError{l.name, fmt.Errorf("magic %d in an append of a leader", e.Magic())}
 	}
-	if e.LeaderEpoch() > a.LeaderEpoch {
-		return 0, true, nil
-	}
-	first = e.LastOffset() // of a message set v0/v1 the first offset stands inside
-	if ok {
+	v2.SetBaseOffset(baseOffset)
+	v2.SetLeaderEpoch(leaderEpoch)
+	return nil
+}
+
+// checkCopiedBatch checks the offsets and the checksum of a batch that a follower has fetched, and returns its first
+// offset. That may lie beyond next, because compaction leaves gaps.
+func (l *Log) checkCopiedBatch(e batch.Entry, next int64) (first int64, err error) {
+	first = e.LastOffset() // the header of a message set v0 or v1 has only this offset
+	if v2, ok := e.Batch(); ok {
 		first = v2.BaseOffset()
 	}
 	if first < next || e.LastOffset() < first {
-		return 0, false, &UnexpectedOffsetError{Name: l.name, First: first, Last: e.LastOffset(), Expected: next}
+		return 0, &UnexpectedOffsetError{Name: l.name, First: first, Last: e.LastOffset(), Expected: next}
 	}
 	if !e.CheckCRC() {
-		return 0, false, &BadBatchError{l.name, &batch.CorruptError{Offset: first, Reason: "stored CRC does not match the bytes"}}
+		corrupt := &batch.CorruptError{Offset: first, Reason: "stored CRC does not match the bytes"}
+		return 0, &BadBatchError{l.name, corrupt}
 	}
-	return first, false, nil
+	return first, nil
 }
 
 // writeLocked is the one write, and what follows from it.

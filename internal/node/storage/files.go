@@ -53,13 +53,14 @@ func (f *FileLimiter) opened(s *segment.Segment) {
 	if f == nil {
 		return
 	}
-	for _, victim := range f.admit(s) {
+	for _, victim := range f.addAndEvict(s) {
 		// A victim's next sync reads its unsynced writes back, and so finds any that this error stands for.
 		_ = victim.CloseHandles()
 	}
 }
 
-func (f *FileLimiter) admit(s *segment.Segment) []*segment.Segment {
+// addAndEvict counts the open files of s, and returns the segments that have to close theirs.
+func (f *FileLimiter) addAndEvict(s *segment.Segment) []*segment.Segment {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.dropLocked(s)

@@ -21,8 +21,9 @@ func (e *GrowthError) Error() string {
 
 func (e *GrowthError) Unwrap() error { return ErrNoSpace }
 
-// admitGrowth refuses a leader's records if the disk restricts their topic. It admits all copies of a leader's log.
-func (l *Log) admitGrowth(batches []byte, a Append) error {
+// checkTopicGrowth refuses a leader's records if the disk restricts their topic. It admits all copies of a leader's
+// log.
+func (l *Log) checkTopicGrowth(batches []byte, a Append) error {
 	r := l.gate.FindRestriction(l.topic)
 	refuses := r.LeadersRefuse && !r.Spared[l.partition] && (a.Assign || a.FromSource)
 	if !refuses || holdsOnlyMarkers(batches) {
@@ -38,7 +39,7 @@ func (l *Log) explainGap(refusal error, batches []byte, a Append) error {
 	if mayBeRetry || !errors.Is(refusal, producer.ErrOutOfOrderSequence) {
 		return refusal
 	}
-	if err := l.admitGrowth(batches, a); err != nil {
+	if err := l.checkTopicGrowth(batches, a); err != nil {
 		return err
 	}
 	return refusal
@@ -50,8 +51,8 @@ func (l *Log) CompactsEarly() bool {
 	return l.gate.FindRestriction(l.topic).CompactsEarly && l.cfg.Load().MinCleanableDirtyRatio < 1
 }
 
-// AdmitEarly returns ErrNoSpace if an early run's output has grown too large for the room that other topics need.
-func (c *Compaction) AdmitEarly(outputBytes int64) error {
+// CheckEarlyOutput returns ErrNoSpace if an early run's output has grown too large for the room that other topics need.
+func (c *Compaction) CheckEarlyOutput(outputBytes int64) error {
 	if r := c.l.gate.FindRestriction(c.l.topic); r.CompactsEarly && outputBytes > r.Room {
 		return &DiskError{Dir: c.dir, Op: "compact", Err: ErrNoSpace}
 	}

@@ -19,7 +19,7 @@ func TestCountOfProducerIDsDoesNotDrift(t *testing.T) {
 		var pending int
 		for id := int64(1); id <= 200; id++ {
 			client := func() limit.Client { return limit.Client{Address: fmt.Sprint(id % 3)} }
-			admitted := e.log.Producers().Admit(client, id-1) == nil
+			admitted := e.log.Producers().ReserveID(client, id-1) == nil
 			var err error
 			switch k := random.IntN(40); {
 			case k == 0:
@@ -77,7 +77,7 @@ func TestAKnownProducerIsAdmittedWithoutNamingItsClient(t *testing.T) {
 	e.append(spec{id: 1})
 	for id, want := range []bool{false, true} { // the batch's producer id is 0
 		named := false
-		err := e.log.Producers().Admit(func() limit.Client { named = true; return limit.Client{} }, int64(id))
+		err := e.log.Producers().ReserveID(func() limit.Client { named = true; return limit.Client{} }, int64(id))
 		if err != nil || named != want {
 			t.Errorf("producer %d: named %v, %v", id, named, err)
 		}

@@ -92,15 +92,15 @@ func (ps *Producers) HasLateTransaction(nowMs int64) bool {
 	return ps.state.HasLateTransaction(nowMs)
 }
 
-// Admit decides whether a client may append a batch of a producer, or start its verification; see producer.State.Admit.
-// It takes no lock until the node's limit has been reached.
-func (ps *Producers) Admit(client func() limit.Client, id int64) error {
+// ReserveID precedes a producer's batch or its verification; see producer.State.ReserveID. It takes no lock until the
+// node's limit has been reached.
+func (ps *Producers) ReserveID(client func() limit.Client, id int64) error {
 	if !ps.pool.HasFilled() {
 		return nil
 	}
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	return ps.state.Admit(client, id)
+	return ps.state.ReserveID(client, id)
 }
 
 // StartVerification begins the verification of a transactional batch and

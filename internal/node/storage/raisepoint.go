@@ -124,7 +124,7 @@ func (l *Log) writePoint(p *pendingPoint) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := l.gate.AdmitUpkeep(len(raw)); err != nil {
+	if err := l.gate.TakeSpaceForUpkeep(len(raw)); err != nil {
 		return nil, err
 	}
 	f, err := vfs.OpenHint(l.fs, filepath.Join(l.Dir(), ResumePointFile), 0)

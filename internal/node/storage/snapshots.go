@@ -42,7 +42,7 @@ func (ps *Producers) snapshotLocked(offset int64) {
 // must not use up a nearly full disk.
 func (ps *Producers) snapshotIfRoomLocked(offset int64) {
 	const blockBytes = 4 << 10
-	if ps.gate.AdmitUpkeep(blockBytes) == nil {
+	if ps.gate.TakeSpaceForUpkeep(blockBytes) == nil {
 		ps.snapshotLocked(offset)
 	}
 }

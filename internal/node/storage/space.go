@@ -10,15 +10,16 @@ import (
 	"weir/internal/node/storage/segment"
 )
 
-// admitRecords refuses clients' records on a nearly full disk. Internal topics and transaction markers may use the rest.
-func (l *Log) admitRecords(batches []byte) error {
+// takeDiskSpace refuses clients' records on a nearly full disk. Internal topics and transaction markers may use the
+// rest.
+func (l *Log) takeDiskSpace(batches []byte) error {
 	var err error
 	switch {
 	case holdsOnlyMarkers(batches):
 	case !config.HoldsState(l.topic):
-		err = l.gate.Admit(len(batches))
+		err = l.gate.TakeSpace(len(batches))
 	case l.cfg.Load().Compacts():
-		err = l.gate.AdmitState(len(batches), l.Size)
+		err = l.gate.TakeSpaceForState(len(batches), l.Size)
 	}
 	if err != nil {
 		return diskError(l.Dir(), "append", err)
@@ -40,12 +41,12 @@ func holdsOnlyMarkers(batches []byte) bool {
 	return true
 }
 
-// Admit returns ErrNoSpace if size more bytes of output would take the disk space of the internal topics.
-func (c *Compaction) Admit(size int) error {
+// TakeSpace returns ErrNoSpace if size more bytes of output would take the disk space of the internal topics.
+func (c *Compaction) TakeSpace(size int) error {
 	if size == 0 || config.HoldsState(c.l.topic) {
 		return nil
 	}
-	return diskError(c.dir, "compact", c.l.gate.AdmitUpkeep(size))
+	return diskError(c.dir, "compact", c.l.gate.TakeSpaceForUpkeep(size))
 }
 
 // Reclaim frees the space of deleted records now, without waiting for the next retention run or for file.delete.delay.ms.

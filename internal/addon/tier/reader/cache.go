@@ -98,7 +98,7 @@ func (r *Reader) unlock() {
 	r.wake = nil
 	r.mu.Unlock()
 	for _, replica := range wake {
-		replica.Tell()
+		replica.NotifyWatchers()
 	}
 }
 

@@ -131,7 +131,7 @@ func (l *testLog) lead(epoch int32) {
 	l.Lead(isr.Assignment{Replicas: []int32{1}, ISR: []int32{1}, LeaderEpoch: epoch, PartitionEpoch: epoch}, time.Now())
 }
 
-func (l *testLog) Changed(*partition.Replica, partition.News) {
+func (l *testLog) Changed(*partition.Replica, partition.Change) {
 	select {
 	case l.woken <- struct{}{}:
 	default:

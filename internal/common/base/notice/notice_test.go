@@ -20,7 +20,8 @@ type rig struct {
 func newRig(level slog.Level) *rig {
 	r := &rig{now: time.Unix(1_700_000_000, 0)}
 	r.board = NewBoard(func() time.Time { return r.now })
-	r.logger = r.board.Attach(slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: level}))).With("logger", "test")
+	text := slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: level})
+	r.logger = r.board.Attach(slog.New(text)).With("logger", "test")
 	return r
 }
 

@@ -20,7 +20,8 @@ func TestOnlyLastingWarningsBecomeNotices(t *testing.T) {
 		}
 		now = now.Add(time.Minute)
 	}
-	if got := b.Notices(); len(got) != 1 || got[0].Kind != WarningRepeats || got[0].Subject != "lasting" || len(got[0].Details) > 0 {
+	got := b.Notices()
+	if len(got) != 1 || got[0].Kind != WarningRepeats || got[0].Subject != "lasting" || len(got[0].Details) > 0 {
 		t.Errorf("%+v", got)
 	}
 }

@@ -51,7 +51,8 @@ func TestBadFilesKeepTheOldCertificate(t *testing.T) {
 		board := notice.NewBoard(l.clock.Now)
 		l.o.Logger = board.Attach(l.o.Logger)
 		isReported := func() bool {
-			return slices.ContainsFunc(board.Notices(), func(n notice.Notice) bool { return n.Kind == notice.TLSReloadFailed })
+			isFailure := func(n notice.Notice) bool { return n.Kind == notice.TLSReloadFailed }
+			return slices.ContainsFunc(board.Notices(), isFailure)
 		}
 		bad := [][]byte{
 			{}, whole[:len(whole)/2], whole[:len(whole)-10],

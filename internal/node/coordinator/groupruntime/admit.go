@@ -61,7 +61,7 @@ func (g *Groups) admitProducer(ctx context.Context, q *kmsg.TxnOffsetCommitReque
 	if err != nil {
 		return coordinator.KindOf(err)
 	}
-	if r.Log().Producers().Admit(func() limit.Client { return client }, q.ProducerID) != nil {
+	if r.Log().Producers().ReserveID(func() limit.Client { return client }, q.ProducerID) != nil {
 		return kerr.CoordinatorLoadInProgress
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 	"weir/internal/common/base/meaning"
 )
 
-// RunRecordPrefix begins the run record's keys among the cluster-wide broker defaults. Brokers store keys that they do not
-// know but hide their values, so everything is in the names:
+// RunRecordPrefix begins the run record's keys among the cluster-wide broker defaults. Brokers store keys that they do
+// not know but hide their values, so everything is in the names:
 //
 //	owner.OWNER
 //	leaving.BROKER
@@ -92,7 +92,8 @@ func ReadRunRecord(defaults map[string]string) (RunRecord, error) {
 	for _, key := range slices.Sorted(maps.Keys(defaults)) {
 		if text, ok := strings.CutPrefix(key, RunRecordPrefix); ok {
 			if rec.add(strings.SplitN(text, ".", 7)) != key {
-				return RunRecord{}, fmt.Errorf("the broker default %.300q is not a balancing record; delete it with weir configs", key)
+				return RunRecord{}, fmt.Errorf(
+					"the broker default %.300q is not a balancing record; delete it with weir configs", key)
 			}
 			rec.keys = append(rec.keys, key)
 		}

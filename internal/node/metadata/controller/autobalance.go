@@ -166,7 +166,8 @@ func (c *Core) autoBalance(s Step, d *image.Delta, res *Result) {
 	}
 }
 
-// observe tracks brokers. To a new controller all have just joined or failed, except those that the run record has as dead.
+// observe tracks brokers. To a new controller all have just joined or failed, except those that the run record has as
+// dead.
 func (b *balanceStep) observe() {
 	now, changed := map[int32]sighting{}, false
 	for _, id := range b.knownBrokers() {
@@ -223,7 +224,8 @@ func (b *balanceStep) knownBrokers() []int32 {
 	return slices.Sorted(maps.Keys(known))
 }
 
-// judge returns a broker's state, and removes a broker that is no longer dead from the run record. Unregistered counts as fenced.
+// judge returns a broker's state, and removes a broker that is no longer dead from the run record. Unregistered counts
+// as fenced.
 func (b *balanceStep) judge(id int32, was sighting) availability {
 	broker, registered := b.d.Image().Broker(id)
 	recorded := b.runRecord.OwnedBy(balance.Controller) && slices.Contains(b.runRecord.Leaving, id)

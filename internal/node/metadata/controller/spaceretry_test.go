@@ -167,7 +167,9 @@ func TestRetryEndsWhenTheClusterIsEven(t *testing.T) {
 func TestRetryDoesNotResumeACancelledCommand(t *testing.T) {
 	e := newFullEnv(t)
 	e.free = ampleSpace
-	e.editRunRecord(func(j balance.RunRecord, _ map[string]string) []balance.Edit { return j.Claim("weir rebalance", nil) })
+	e.editRunRecord(func(rec balance.RunRecord, _ map[string]string) []balance.Edit {
+		return rec.Claim("weir rebalance", nil)
+	})
 	e.run(testSettleMs)
 	e.editRunRecord(balance.RunRecord.Close)
 	e.expectNoSurvey()

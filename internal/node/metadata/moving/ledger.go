@@ -1,6 +1,6 @@
 // Package moving keeps the record of the throttles that weir move has set, and works out the configuration changes that
-// set and remove them. It is pure. Unlike a balance.RunRecord, the record has no owner: any number of moves run at once,
-// and any process may remove what the ended ones have left.
+// set and remove them. It is pure. Unlike a balance.RunRecord, this ledger has no owner: any number of moves run at
+// once, and any process may remove what the ended ones have left.
 package moving
 
 import (

@@ -213,7 +213,7 @@ func (w *writer) flush() error {
 		m.backlog.add(w.next, bytes)
 		m.mu.Unlock()
 		m.replica.NoteAppended()
-		m.replica.Tell()
+		m.replica.StartSyncAndNotify()
 		m.replica.Stats().MessagesIn.Add(w.count)
 		m.replica.Stats().BytesIn.Add(bytes)
 	}

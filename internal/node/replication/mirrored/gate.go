@@ -45,16 +45,16 @@ func (e *RetiredProducerError) Error() string {
 		"restart the producer to get a new id", e.Topic, e.ProducerID)
 }
 
-// AdmitDeletion refuses while the log start follows the source's.
-func (m Mirror) AdmitDeletion() error {
+// CheckDeletion refuses while the log start follows the source's.
+func (m Mirror) CheckDeletion() error {
 	if t := m.topic; !t.Writable() {
 		return &StateError{Topic: m.replica.Topic(), Link: t.Link, State: t.State}
 	}
 	return nil
 }
 
-// Admit decides whether a producer's or a coordinator's batch may be written.
-func (m Mirror) Admit(w partition.Write) error {
+// CheckWrite decides whether a producer's or a coordinator's batch may be written.
+func (m Mirror) CheckWrite(w partition.Write) error {
 	if w.Duplicate {
 		return m.checkDuplicate(w.ProducerID, w.Original)
 	}

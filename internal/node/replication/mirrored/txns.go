@@ -47,7 +47,7 @@ func (m Mirror) AbortOpen(epoch int32) (aborted []mirror.Transaction, err error)
 				return err
 			}
 			m.replica.NoteAppended()
-			m.replica.Tell()
+			m.replica.StartSyncAndNotify()
 			aborted = append(aborted, transactions([]producer.Producer{p})...)
 		}
 		return nil

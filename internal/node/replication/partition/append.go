@@ -35,8 +35,9 @@ type AppendRequest struct {
 	Unverified bool
 	// AfterGap accepts any sequence number; see FollowsLostBatches.
 	AfterGap bool
-	// Quiet leaves the call of Tell to the caller, so that a request for several replicas wakes each reader once.
-	Quiet bool
+	// CallerStartsSync leaves the call of StartSyncAndNotify to the caller. A request for several replicas can then
+	// have them synced together, and wakes each reader once.
+	CallerStartsSync bool
 	// InEpoch, when set, refuses the append in any other leader epoch. It is for
 	// records that were decided on from what the log held in that epoch.
 	InEpoch *int32
@@ -89,7 +90,7 @@ func (r *Replica) StartVerification(id int64, sequence int32, epoch int16, epoch
 	if err := r.CheckLeading(); err != nil {
 		return producer.NoGuard, err
 	}
-	if err := r.admit(Write{ProducerID: id, Transactional: true}); err != nil {
+	if err := r.checkGate(Write{ProducerID: id, Transactional: true}); err != nil {
 		return producer.NoGuard, err
 	}
 	return r.Log().Producers().StartVerification(id, sequence, epoch, epochBump)
@@ -121,7 +122,7 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 		DeferSync: q.Acks != AcksLeader, // that response waits for no commit, which would cover the sync
 	})
 	if err == nil && a.Duplicate {
-		err = r.admit(Write{ProducerID: checked.Batch.ProducerID(), Duplicate: true, Original: a.LastOffset})
+		err = r.checkGate(Write{ProducerID: checked.Batch.ProducerID(), Duplicate: true, Original: a.LastOffset})
 	}
 	if err != nil {
 		return Appended{}, err
@@ -134,8 +135,8 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 			r.stats.Recompressed.Add(1)
 		}
 	}
-	if !q.Quiet { // for a duplicate too: the sync of its original may have failed
-		r.Tell()
+	if !q.CallerStartsSync { // for a duplicate too: the sync of its original may have failed
+		r.StartSyncAndNotify()
 	}
 	out := Appended{Appended: a, LeaderEpoch: s.LeaderEpoch}
 	if q.Commits != nil && a.FirstOffset <= a.LastOffset {
@@ -213,13 +214,17 @@ func (r *Replica) CheckMinISR() error {
 	return r.notEnoughLocked(false)
 }
 
-// Tell lets the watchers know that there is more to read, and starts the sync of a log that syncs every record.
-func (r *Replica) Tell() {
+// StartSyncAndNotify follows a leader's append. It starts the sync of the new records in the background, if the topic
+// needs one, and wakes the fetches that wait for them. The followers thus copy the records while the leader syncs.
+func (r *Replica) StartSyncAndNotify() {
 	if r.Log().AwaitsFlush() {
-		r.syncer.request(r)
+		r.syncer.startSync(r)
 	}
-	r.notify(Readable)
+	r.NotifyWatchers()
 }
+
+// NotifyWatchers wakes the fetches that wait for records of this replica.
+func (r *Replica) NotifyWatchers() { r.notify(Readable) }
 
 // NoteAppended tells the core about the log's new end. The end is read under mu, so
 // that concurrent appends report it in order.

@@ -8,10 +8,10 @@ import (
 // Gate holds the extra rules of a log whose records are, or begin with, copies of another log. An ordinary replica has none.
 // Package mirrored implements it.
 type Gate interface {
-	// Admit returns why a batch may not be written, or nil.
-	Admit(Write) error
-	// AdmitDeletion returns why a client may not delete records, or nil.
-	AdmitDeletion() error
+	// CheckWrite returns why a batch may not be written, or nil.
+	CheckWrite(Write) error
+	// CheckDeletion returns why a client may not delete records, or nil.
+	CheckDeletion() error
 	// CopiedEnd returns the offset from which no record is a copy.
 	CopiedEnd() int64
 	// IsCopy reports whether the log is still filled from the other log, and not by producers.
@@ -64,14 +64,14 @@ func (r *Replica) IsCopy() bool {
 // CheckWritable asks the leader's gate about a batch. The result holds while role is held; other callers use it to save work.
 func (r *Replica) CheckWritable(records []byte) error {
 	if g := r.Gate(); g != nil && r.status.Load().Leading {
-		return g.Admit(describeWrite(records))
+		return g.CheckWrite(describeWrite(records))
 	}
 	return nil
 }
 
-func (r *Replica) admit(w Write) error {
+func (r *Replica) checkGate(w Write) error {
 	if g := r.Gate(); g != nil {
-		return g.Admit(w)
+		return g.CheckWrite(w)
 	}
 	return nil
 }

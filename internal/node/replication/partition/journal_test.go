@@ -88,7 +88,7 @@ func (d *journaledDisk) write(r *Replica, size int, quiet bool) {
 	d.Helper()
 	b := batch.NewBuilder(batch.NewOptions())
 	b.Append(start.UnixMilli(), nil, []byte(strings.Repeat("x", size)), nil)
-	_, err := r.AppendAsLeader(AppendRequest{Records: b.Build(), Version: 9, Acks: AcksAll, Quiet: quiet})
+	_, err := r.AppendAsLeader(AppendRequest{Records: b.Build(), Version: 9, Acks: AcksAll, CallerStartsSync: quiet})
 	if err != nil {
 		d.Fatal(err)
 	}

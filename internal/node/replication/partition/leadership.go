@@ -18,7 +18,7 @@ func (r *Replica) HighWatermarkIn(epoch int32) (int64, error) {
 }
 
 // RunAsLeader calls f while the role, the gate and the log cannot change, or returns a *NotLeaderError. If f appends to the log, it
-// must call NoteAppended and Tell.
+// must call NoteAppended and StartSyncAndNotify.
 func (r *Replica) RunAsLeader(epoch int32, f func() error) (err error) {
 	defer func() { r.report(err) }() // after the unlock, because the owner may retire the replica
 	r.role.RLock()

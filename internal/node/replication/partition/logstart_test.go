@@ -75,7 +75,7 @@ func TestCommittedLogSurvivesDeletionToItsEnd(t *testing.T) {
 // startWatcher notes the log start at each notification.
 type startWatcher struct{ seen int64 }
 
-func (w *startWatcher) Changed(r *Replica, _ News) { w.seen = r.Log().LogStart() }
+func (w *startWatcher) Changed(r *Replica, _ Change) { w.seen = r.Log().LogStart() }
 
 // A fetch session reads only the partitions that it was told of, and a follower deletes by age only through its leader's log start.
 func TestRetentionOfAnIdlePartitionIsAnnounced(t *testing.T) {

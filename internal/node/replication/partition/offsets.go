@@ -133,7 +133,7 @@ func (r *Replica) PrepareDeleteRecords(before int64) (int64, error) {
 		return 0, err
 	}
 	if g := r.Gate(); g != nil {
-		if err := g.AdmitDeletion(); err != nil {
+		if err := g.CheckDeletion(); err != nil {
 			return 0, err
 		}
 	}

@@ -162,15 +162,15 @@ type Status struct {
 // Watcher is told what has changed. Changed is called with locks held: it must
 // only take a note.
 type Watcher interface {
-	Changed(r *Replica, n News)
+	Changed(r *Replica, n Change)
 }
 
-// News is what has changed of a replica.
-type News uint8
+// Change is what has changed of a replica.
+type Change uint8
 
 const (
 	// Readable: there may be more to read, for anybody, or the role is another.
-	Readable News = iota
+	Readable Change = iota
 	// Committed: only the high watermark has moved, so there is more to read for
 	// consumers, but not for followers.
 	Committed
@@ -488,7 +488,7 @@ func (r *Replica) Unwatch(w Watcher) {
 	r.watch.set.remove(w)
 }
 
-func (r *Replica) notify(n News) {
+func (r *Replica) notify(n Change) {
 	r.watch.Lock()
 	for _, w := range r.watch.set.all {
 		w.Changed(r, n)

@@ -381,10 +381,10 @@ func raw(t *testing.T, l *storage.Log) []byte {
 // counter is a Watcher.
 type counter struct {
 	n    int
-	last News
+	last Change
 }
 
-func (c *counter) Changed(_ *Replica, n News) { c.n, c.last = c.n+1, n }
+func (c *counter) Changed(_ *Replica, n Change) { c.n, c.last = c.n+1, n }
 
 func TestWatchersAreTold(t *testing.T) {
 	e := newReplica(t, nil)
@@ -400,13 +400,14 @@ func TestWatchersAreTold(t *testing.T) {
 		t.Fatalf("told %d then %d, the other %d", before, a.n, b.n)
 	}
 	before = b.n
-	if _, err := e.AppendAsLeader(AppendRequest{Records: oneBatch("c"), Version: 9, Acks: AcksLeader, Quiet: true}); err != nil {
+	request := AppendRequest{Records: oneBatch("c"), Version: 9, Acks: AcksLeader, CallerStartsSync: true}
+	if _, err := e.AppendAsLeader(request); err != nil {
 		t.Fatal(err)
 	}
 	if b.n != before {
 		t.Fatal("told of a quiet append")
 	}
-	if e.Tell(); b.n != before+1 || b.last != Readable {
+	if e.StartSyncAndNotify(); b.n != before+1 || b.last != Readable {
 		t.Fatalf("told %d times of a quiet append, last of %d", b.n-before, b.last)
 	}
 }

@@ -53,8 +53,8 @@ type apartQueue struct {
 	workers int
 }
 
-// request has everything synced that r holds now. Requests that arrive during a sync share the next one.
-func (s *Syncer) request(r *Replica) {
+// startSync has everything synced that r holds now. Requests that arrive during a sync share the next one.
+func (s *Syncer) startSync(r *Replica) {
 	if r.syncRequests.Add(1) == 1 {
 		s.enqueue(r)
 	}
@@ -251,7 +251,7 @@ func syncGroup(c clock.Clock, j *journal.Journal, replicas []*Replica) {
 		declined, later = nil, append(later, declined...)
 	}
 	for _, r := range later {
-		r.syncer.request(r)
+		r.syncer.startSync(r)
 	}
 	clock.All(c, len(declined), maxSyncs, func(i int) { declined[i].syncApart() })
 }

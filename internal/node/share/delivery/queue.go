@@ -85,7 +85,7 @@ func (q *queue) leads() bool {
 func (q *queue) now() int64 { return clock.Millis(q.m.o.Clock.Now()) }
 
 // Changed implements partition.Watcher.
-func (q *queue) Changed(*partition.Replica, partition.News) {
+func (q *queue) Changed(*partition.Replica, partition.Change) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.leads() {

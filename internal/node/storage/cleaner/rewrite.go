@@ -137,11 +137,11 @@ func (w *rewriter) keep(r *batch.Record) bool {
 }
 
 func (w *rewriter) flush() error {
-	if err := w.c.Admit(len(w.pending)); err != nil {
+	if err := w.c.TakeSpace(len(w.pending)); err != nil {
 		return err
 	}
 	if w.isEarly {
-		if err := w.c.AdmitEarly(w.out.Size() + int64(len(w.pending))); err != nil {
+		if err := w.c.CheckEarlyOutput(w.out.Size() + int64(len(w.pending))); err != nil {
 			return err
 		}
 	}

@@ -154,7 +154,7 @@ func (s *Set) createIn(candidates []*Dir, p checkpoint.TopicPartition, topicID u
 	for _, d := range candidates {
 		o := d.logOptions(p, filepath.Join(d.Path, name))
 		o.TopicID, o.Evidence.HadCleanShutdown = topicID, true
-		if err = d.admitLog(p); err != nil {
+		if err = d.takeSpaceForLog(p); err != nil {
 			continue
 		}
 		if err = d.forget(p); err != nil {

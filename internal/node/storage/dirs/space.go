@@ -84,13 +84,13 @@ func (d *Dir) ReleasePreallocated() bool {
 	return released
 }
 
-// admitLog refuses a new partition of a client's topic on a nearly full disk.
-func (d *Dir) admitLog(p checkpoint.TopicPartition) error {
+// takeSpaceForLog refuses a new partition of a client's topic on a nearly full disk.
+func (d *Dir) takeSpaceForLog(p checkpoint.TopicPartition) error {
 	const emptyLogBytes = 8 << 10 // a block for its folder, and one for its topic id
 	if config.HoldsState(p.Topic) {
 		return nil
 	}
-	if err := d.gate.Admit(emptyLogBytes); err != nil {
+	if err := d.gate.TakeSpace(emptyLogBytes); err != nil {
 		return &storage.DiskError{Dir: filepath.Join(d.Path, p.String()), Op: "create", Err: fmt.Errorf("%w (%w)", storage.ErrNoSpace, err)}
 	}
 	return nil

@@ -162,7 +162,8 @@ func TestClientsAreRefusedFirstAndDeletionLast(t *testing.T) {
 		}
 		c, err := logs[0].BeginCompaction()
 		noError(t, err)
-		if small, large := c.Admit(1000), c.Admit(smallDisk/50); (small == nil) != (i == 0) || !storage.Transient(large) {
+		small, large := c.TakeSpace(1000), c.TakeSpace(smallDisk/50)
+		if (small == nil) != (i == 0) || !storage.Transient(large) {
 			t.Errorf("compaction after %s: %v; %v", logs[i].Name(), small, large)
 		}
 	}

@@ -8,7 +8,7 @@
 //	producer.go  one producer, and what a batch changes in it
 //	state.go     all producers of a log
 //	check.go     which batches are written
-//	admit.go     the node's limit on producer ids
+//	idlimit.go   the node's limit on producer ids
 //	recall.go    recent batches that a snapshot has left out
 //	verify.go    pending verifications
 //	txns.go      open and unreleased transactions

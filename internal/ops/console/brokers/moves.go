@@ -19,11 +19,12 @@ import (
 )
 
 func readRunRecord(r *web.Request, maxAge time.Duration) (balance.RunRecord, error) {
-	j, err := web.Cached(r, "brokers.run", maxAge, func(ctx context.Context, c *client.Client) (balance.RunRecord, error) {
+	read := func(ctx context.Context, c *client.Client) (balance.RunRecord, error) {
 		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 		defer cancel()
 		return move.ReadRunRecord(ctx, c)
-	})
+	}
+	j, err := web.Cached(r, "brokers.run", maxAge, read)
 	return j, web.Needs(err, "DESCRIBE_CONFIGS on the cluster")
 }
 
@@ -90,7 +91,8 @@ func outcome(j *job, clean bool) g.Node {
 	return ui.Notice(ui.Bad, run+" has stopped", ui.Pre(j.err.Error()), details)
 }
 
-// unfinished describes a run that this identity does not drive. The run record does not say whether its process is alive.
+// unfinished describes a run that this identity does not drive. The run record does not say whether its process is
+// alive.
 func unfinished(r *web.Request, j balance.RunRecord) g.Node {
 	if slices.Contains(j.Owners, balance.Controller) {
 		return ui.Notice(ui.Info, "The controller is balancing the cluster", h.P(g.Text("It removes its throttles itself.")))

@@ -29,7 +29,8 @@ type finishedLogs struct {
 
 // keepFinished finds the logs that an earlier attempt has finished, and keeps the node from deleting them.
 func (r *rebuild) keepFinished(n *node) (*finishedLogs, error) {
-	done := &finishedLogs{fs: r.FS, path: filepath.Join(n.MetadataDir, progressFile), kept: map[*newPartition]*replica{}}
+	path := filepath.Join(n.MetadataDir, progressFile)
+	done := &finishedLogs{fs: r.FS, path: path, kept: map[*newPartition]*replica{}}
 	text, err := vfs.ReadFile(r.FS, done.path)
 	if err != nil {
 		return done, vfs.IgnoreMissing(err)

@@ -17,7 +17,7 @@ func (understated) Free(string) (free, total uint64, err error) { return 1, 1 <<
 func TestGateAsksTheFileSystemBeforeItRefuses(t *testing.T) {
 	disk, file := understated{vfs.OS()}, filepath.Join(t.TempDir(), "reserve")
 	g := &Gate{FS: disk, Reserve: NewReserve(disk, file)}
-	if err := g.Admit(1000); err != nil {
+	if err := g.TakeSpace(1000); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := vfs.ReadFile(disk, file); err != nil || len(left) > 0 {

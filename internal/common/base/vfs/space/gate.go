@@ -22,7 +22,7 @@ type Gate struct {
 	FS      vfs.FS
 	Dir     string
 	Reserve *Reserve         // must be complete before anything is admitted
-	Refused func(dir string) // called when Admit fails; may be nil
+	Refused func(dir string) // called when TakeSpace fails; may be nil
 
 	credit  atomic.Int64
 	refusal atomic.Pointer[refusal] // nil if the file system may be asked
@@ -30,17 +30,18 @@ type Gate struct {
 	restrictions atomic.Pointer[map[string]Restriction] // may be nil
 }
 
-// Admit returns an error that wraps ENOSPC unless there is room for size bytes of records. It usually costs one atomic addition.
-func (g *Gate) Admit(size int) error {
+// TakeSpace returns an error that wraps ENOSPC unless there is room for size bytes of records. It usually costs one
+// atomic addition.
+func (g *Gate) TakeSpace(size int) error {
 	if g == nil || g.credit.Add(-int64(size)) > 0 {
 		return nil
 	}
 	return g.report(g.measure(size, 1))
 }
 
-// AdmitState is Admit for a coordinator's compacted log. If the log is too large to be rewritten in the reserve, it leaves a
-// quarter of the headroom for that.
-func (g *Gate) AdmitState(size int, logSize func() int64) error {
+// TakeSpaceForState is TakeSpace for a coordinator's compacted log. If the log is too large to be rewritten in the
+// reserve, it leaves a quarter of the headroom for that.
+func (g *Gate) TakeSpaceForState(size int, logSize func() int64) error {
 	if g == nil || g.credit.Add(-int64(size)) > 0 || logSize() < g.Reserve.size.Load()/4 {
 		return nil
 	}
@@ -54,8 +55,8 @@ func (g *Gate) report(err error) error {
 	return err
 }
 
-// AdmitUpkeep is Admit for work that can wait, such as compaction. It may use half of the headroom.
-func (g *Gate) AdmitUpkeep(size int) error {
+// TakeSpaceForUpkeep is TakeSpace for work that can wait, such as compaction. It may use half of the headroom.
+func (g *Gate) TakeSpaceForUpkeep(size int) error {
 	if g == nil || g.credit.Add(-int64(size)) > 0 {
 		return nil
 	}

@@ -15,7 +15,7 @@ func TestGateRarelyMeasuresALargeVolume(t *testing.T) {
 	disk.Intercept = func(errfs.Op, string) error { measured++; return nil }
 	g := &Gate{FS: disk, Dir: "/", Reserve: NewReserve(disk, "/reserve")}
 	for range 100_000 {
-		if err := g.Admit(1000); err != nil {
+		if err := g.TakeSpace(1000); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -89,7 +89,7 @@ func TestRefusalHoldsUntilSpaceIsFreedOrItIsOld(t *testing.T) {
 	g := &Gate{FS: disk, Dir: "/", Reserve: NewReserve(disk, "/reserve")}
 	asked := map[*refusal]bool{}
 	for range 2 * maxRefusalAge {
-		if err := g.Admit(99_000); !vfs.OutOfSpace(err) {
+		if err := g.TakeSpace(99_000); !vfs.OutOfSpace(err) {
 			t.Fatal(err)
 		}
 		asked[g.refusal.Load()] = true
@@ -107,7 +107,7 @@ func TestRefusalHoldsUntilSpaceIsFreedOrItIsOld(t *testing.T) {
 func BenchmarkAdmit(b *testing.B) {
 	g := &Gate{FS: vfs.OS(), Dir: b.TempDir(), Reserve: new(Reserve)}
 	for b.Loop() {
-		if err := g.Admit(1000); err != nil {
+		if err := g.TakeSpace(1000); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 // toolsClient is the id of the one client that may write to the topics of coordinators.
 const toolsClient = "__admin_client"
 
-// admitTransaction verifies a transactional request with its coordinator. An error refuses every partition.
-func (s *produceState) admitTransaction(ctx context.Context) error {
+// verifyTransaction verifies a transactional request with its coordinator. An error refuses every partition.
+func (s *produceState) verifyTransaction(ctx context.Context) error {
 	switch {
 	case s.req.TransactionID != nil:
 		return s.verify(ctx)
@@ -75,9 +75,9 @@ func (s *produceState) visitPartitions(yield func(*image.Topic, int32) bool) {
 	}
 }
 
-// admit finds a batch's replica, and makes the checks that precede the append. Their order decides which error a
-// client gets. It sets the row's message where an error has one.
-func (s *produceState) admit(w *partitionWrite) error {
+// checkWrite finds a batch's replica, and checks that this client may write the batch to it now. The order of the
+// checks decides which error a client gets. It sets the row's message where an error has one.
+func (s *produceState) checkWrite(w *partitionWrite) error {
 	if internal(w.topic.Name) && hasPartition(w.topic, w.part.Partition) && s.call.ClientID() != toolsClient {
 		return kerr.InvalidTopicException
 	}
@@ -92,7 +92,7 @@ func (s *produceState) admit(w *partitionWrite) error {
 		return err
 	}
 	verification := s.verified[w.part]
-	if err := s.admitBatch(w, verification != nil); err != nil {
+	if err := s.checkBatchAndReserveID(w, verification != nil); err != nil {
 		w.row.ErrorMessage = describeCorruption(err)
 		return err
 	}
@@ -106,8 +106,8 @@ func (s *produceState) admit(w *partitionWrite) error {
 	return nil
 }
 
-// admitBatch checks that the records are one batch, and that the node has room for its producer.
-func (s *produceState) admitBatch(w *partitionWrite, isVerified bool) error {
+// checkBatchAndReserveID checks that the records are one batch, and takes a place for its producer id.
+func (s *produceState) checkBatchAndReserveID(w *partitionWrite, isVerified bool) error {
 	if s.req.Version < 3 {
 		return nil // a message set has no producer, and its conversion checks it
 	}
@@ -116,9 +116,9 @@ func (s *produceState) admitBatch(w *partitionWrite, isVerified bool) error {
 		return err
 	}
 	if isVerified {
-		return nil // the verification has admitted the producer
+		return nil // the verification has reserved the place
 	}
-	return s.call.admitProducer(w.replica, b)
+	return s.call.reserveProducerID(w.replica, b)
 }
 
 // applyVerification takes the guard or the error of a transactional batch. For other batches v is nil.

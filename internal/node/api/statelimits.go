@@ -23,27 +23,30 @@ func (c *Call) creating(ctx context.Context) context.Context {
 	return limit.WithClient(ctx, c.creator())
 }
 
-// admitProducer returns a *limit.FullError if the node has no room for a batch's producer on a partition that it leads.
-func (c *Call) admitProducer(r *partition.Replica, b batch.Batch) error {
+// reserveProducerID takes a place for a batch's producer within the node's limit on producer ids, or returns a
+// *limit.FullError. It does nothing on a partition that the node does not lead.
+func (c *Call) reserveProducerID(r *partition.Replica, b batch.Batch) error {
 	if !b.HasProducerID() || !r.Status().Leading {
 		return nil
 	}
-	return r.Log().Producers().Admit(c.creator, b.ProducerID())
+	return r.Log().Producers().ReserveID(c.creator, b.ProducerID())
 }
 
-// admitProducer reports whether this node's replicas of the partitions have room for a client's producer. Refusing its
-// batches is not enough: the marker, which cannot be refused, adds the producer to every partition of the transaction.
-func (h *AddPartitionsToTxn) admitProducer(
+// reserveProducerID takes a place for a client's producer in this node's replicas of the partitions, and reports
+// whether all had one. Refusing its batches is not enough: the marker, which cannot be refused, adds the producer to
+// every partition of the transaction.
+func (h *AddPartitionsToTxn) reserveProducerID(
 	ctx context.Context, img *image.Image, q *kmsg.AddPartitionsToTxnRequestTransaction, ps []checkpoint.TopicPartition,
 ) bool {
 	client, ok := limit.ClientOf(ctx)
 	if !ok {
-		return true // a leader asks, which has admitted the producer
+		return true // a leader asks, which has reserved the place
 	}
+	findClient := func() limit.Client { return client }
 	for _, p := range ps {
 		t, _ := img.Topic(p.Topic)
 		r, elsewhere := h.Replicas.Replica(t.ID, p.Partition)
-		if elsewhere == nil && r.Log().Producers().Admit(func() limit.Client { return client }, q.ProducerID) != nil {
+		if elsewhere == nil && r.Log().Producers().ReserveID(findClient, q.ProducerID) != nil {
 			return false
 		}
 	}

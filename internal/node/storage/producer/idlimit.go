@@ -11,9 +11,9 @@ type usage struct {
 	loans   map[int64]*limit.Loan // by producer id; nil until the first
 }
 
-// Admit decides whether a client's batch or verification may add its producer to the log. A known producer is always
-// admitted, without a call of client. The error is a *limit.FullError.
-func (s *State) Admit(client func() limit.Client, id int64) error {
+// ReserveID takes a place for a producer within the node's limit on producer ids, or returns a *limit.FullError. A
+// producer that the log knows has its place already, and client is then not called.
+func (s *State) ReserveID(client func() limit.Client, id int64) error {
 	if s.cfg.Pool == nil || s.holds(id) {
 		return nil
 	}
