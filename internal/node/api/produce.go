@@ -19,7 +19,8 @@ import (
 )
 
 // Each partition of a produce is checked (produceprecheck.go), appended (produceappend.go) and answered
-// (produceresponse.go). README.md lists the places where a request can wait.
+// (produceresponse.go). Package partition explains the commit, docs/internals/walks.md lists the special cases, and
+// README.md lists the places where a request can wait.
 
 // Produce appends record batches (API key 0), versions 0–13.
 //
@@ -154,8 +155,9 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 
 	switch {
 	case s.acks == partition.AcksNone && s.failed:
-		// No response can carry the error. A closed connection makes the client refresh its metadata, as with Kafka.
-		// That would not cure a wrong record, and would lose all the valid requests that follow.
+		// No response can carry the error. A closed connection makes the client refresh its metadata, as with Kafka. A
+		// record that its topic refuses does not count, because new metadata would not help, and the valid requests
+		// after it would be lost.
 		return wire.Fail{Err: errors.New("produce with acks=0 failed: " + s.describeFirstError())}
 	case s.acks == partition.AcksNone:
 		return wire.NoAnswer{}
@@ -170,12 +172,15 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	return wire.Pending{Done: done, Canceled: ctx.Done(), Timeout: timeout, Finish: s.finishResponse}
 }
 
-// appendAll appends every partition's batch, or refuses them all with requestErr if that is not nil.
+// appendAll appends every partition's batch and starts their syncs, or refuses them all with requestErr if that is not
+// nil.
 func (s *produceState) appendAll(ctx context.Context, requestErr error) {
 	repeats := findRepeats(s.req)
 	for i := range s.req.Topics {
 		s.appendTopic(ctx, &s.req.Topics[i], repeats, requestErr)
 	}
+	// Only a request that waits for its commit can be part of a burst. The syncs may then start from a later request of
+	// the connection, or from a timer.
 	if len(s.waits) > 0 {
 		s.conn.RunAfterBurst(s.startSyncsAndNotify)
 	} else {
@@ -196,7 +201,8 @@ func (s *produceState) appendTopic(
 		if repeats.isSuperseded(t, part) {
 			continue
 		}
-		// After a wait for a hung disk, the rest of the request would follow the client's newer records.
+		// If the connection was closed while an earlier partition waited, as for a hung disk, the client has sent the
+		// rest again elsewhere. Appending it now could put it after the client's newer records.
 		if s.conn.Severed() || s.isAbandoned {
 			err = kerr.RequestTimedOut
 		}

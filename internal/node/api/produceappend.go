@@ -49,7 +49,8 @@ func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (part
 	return s.appendChecked(ctx, w, request)
 }
 
-// unbilledWaits keeps the wait for a turn from counting against the client's quota.
+// unbilledWaits is the context in which a batch waits for its turn to be checked. It keeps that wait from counting
+// against the client's request quota.
 type unbilledWaits struct {
 	context.Context
 	pace.Pauser
@@ -77,10 +78,10 @@ func (s *produceState) awaitLeadership(ctx context.Context, w *partitionWrite, r
 	return s.awaitFailover(ctx, w.topic, notLeader.Leader)
 }
 
-// awaitTakeover waits while an elected replica fetches its predecessor's last records.
+// awaitTakeover waits while an elected replica fetches its predecessor's last records, before it begins to lead.
 func (s *produceState) awaitTakeover(ctx context.Context, r *partition.Replica) {
 	p := s.handler
-	// Unlike the replica's mark, Moving also ends if the disk hangs.
+	// If the disk hangs, the replica never clears TakingOver. Moving ends in that case too, so the wait checks both.
 	expected := func() bool { return r.TakingOver() && p.Moving()[r.TopicID()] }
 	s.img = awaitNextImage(ctx, p.Clock, p.Images, p.Images.Image(), expected)
 }
@@ -107,8 +108,9 @@ func (s *produceState) awaitFailover(ctx context.Context, t *image.Topic, leader
 	return s.img != old
 }
 
-// allowGapAfterLoss prepares a request to be repeated if a loss explains the gap in its sequence numbers. Otherwise it
-// returns the error for the client.
+// allowGapAfterLoss handles a batch that was refused for a gap in its sequence numbers. If the missing batches were
+// lost in an election, the producer cannot fill the gap, so it changes the request to accept it. Otherwise it returns
+// the error for the client.
 func (s *produceState) allowGapAfterLoss(w *partitionWrite, request *partition.AppendRequest, refusal error) error {
 	isRetry := s.handler.isRetry(w.batch)
 	id := image.PartitionID{Topic: w.replica.TopicID(), Partition: w.replica.ID()}
@@ -126,11 +128,13 @@ func (s *produceState) allowGapAfterLoss(w *partitionWrite, request *partition.A
 			return refusal
 		}
 	}
-	// The first batch to arrive may have overtaken another, but a producer retries from its oldest one.
+	// The first batch to arrive may have overtaken another that is still in flight. A producer retries from its oldest
+	// batch, so only a retry may skip the gap.
 	if !isRetry {
 		return errRetryInOrder
 	}
-	// The refused append has stamped the batch in place with what a client may not send.
+	// The refused append has written a base offset, and perhaps the append time, into the batch. A client may send
+	// neither, so they are reset before the batch is validated again.
 	b.SetBaseOffset(0)
 	b.SetMaxTimestamp(batch.CreateTime, b.MaxTimestamp())
 	request.AfterGap = true

@@ -19,8 +19,10 @@ type sequenceError struct {
 	err     error
 }
 
-// confirmSequenceErrors keeps these errors only where the leader epoch has not changed. A leader that was replaced without knowing
-// it lacks its successor's records. Producers would take its error for data loss, and fail or write records twice.
+// confirmSequenceErrors catches up with the controller, and replaces each OUT_OF_ORDER_SEQUENCE_NUMBER with
+// NOT_LEADER_OR_FOLLOWER unless the leader epoch is still the same. A leader that was replaced without knowing it lacks
+// its successor's records, and so sees gaps that do not exist. Producers would take its error for data loss, and fail
+// or write records twice.
 func (s *produceState) confirmSequenceErrors(ctx context.Context) {
 	var err error
 	if s.handler.Waits != nil {

@@ -14,7 +14,8 @@ import (
 // A leader that has lost both a follower and the controller can commit nothing. If it went on appending, each retry of
 // a producer without idempotence would add a copy, and the end of the outage would commit them all.
 
-// stallPoll is how often a held write looks whether the stall has ended.
+// stallPoll is how often a held write checks whether the stall has ended. No single event says so, because the stall
+// depends on both the heartbeats to the controller and the followers' fetches.
 const stallPoll = 100 * time.Millisecond
 
 const textCannotCommit = "This attempt was not stored, because the leader reaches neither the controller " +
@@ -25,8 +26,10 @@ func (c CutOff) cannotCommit(r *partition.Replica) bool {
 }
 
 // awaitEndOfStall holds a write while its leader cannot commit, and reports whether it may then be appended. The wait
-// holds the connection, so a stall that ends in time reorders nothing. A quick refusal would use up the retries of some
-// clients, and others ask another broker for metadata only after a timeout.
+// holds the connection, so a stall that ends in time reorders nothing.
+//
+// Refusing at once would use up the retries of some clients, and others would keep asking this broker for metadata,
+// because they turn to another only after a timeout. A client with neither problem is refused at once.
 func (s *produceState) awaitEndOfStall(ctx context.Context, r *partition.Replica) bool {
 	if s.conn.Quirks().Has(software.AsksAnyBroker) {
 		return false
@@ -51,8 +54,9 @@ func (s *produceState) refuseStalled(w *partitionWrite) {
 	w.row.ErrorMessage = new(textCannotCommit)
 }
 
-// endQueuedWaits follows a write that has timed out. The connection's later writes would each wait as long again.
-// They go on waiting if their retries could be stored twice.
+// endQueuedWaits follows a write that has timed out at a stalled leader. It ends the connection's later writes to that
+// partition too, because their timeouts run one after another, and would keep the client from finding the new leader.
+// Without idempotence they go on waiting, since their retries could be stored twice.
 func (s *produceState) endQueuedWaits(w commitWait) {
 	if w.isIdempotent && s.handler.CutOff.cannotCommit(w.replica) && s.conn.Quirks().Has(software.AsksAnyBroker) {
 		w.replica.FailWaitsOf(s.conn, kerr.RequestTimedOut)

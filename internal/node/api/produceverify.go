@@ -36,7 +36,7 @@ type Verification struct {
 	Clock               clock.Clock
 }
 
-// verified is what became of the verification of one partition.
+// verified is the outcome of one partition's verification.
 type verified struct {
 	guard producer.Guard
 	err   error
@@ -66,8 +66,8 @@ type verifying struct {
 	replica *partition.Replica // of the current round
 }
 
-// verify is called before the appends of a request with a transactional id. An
-// error is of the whole request.
+// verify asks the coordinator about the transactional batches of a request, before any is appended. An error refuses
+// the whole request.
 func (s *produceState) verify(ctx context.Context) error {
 	x := &verification{
 		s: s, v: &s.handler.Verification, id: *s.req.TransactionID, is: txn.NoIdentity(), add: s.req.Version >= 12,
@@ -81,7 +81,8 @@ func (s *produceState) verify(ctx context.Context) error {
 	if len(x.parts) == 0 || s.isUnverified {
 		return nil
 	}
-	// Ask waits for a transaction that is ending. Only this broker sees one that hangs.
+	// Ask itself waits while the producer's previous transaction is ending. This loop waits for one that hangs in a
+	// partition, which only this broker can see.
 	began, pause := x.v.Clock.Now(), backoff.Delay[time.Duration]{}
 	for x.round(ctx) && x.add && ctx.Err() == nil && x.v.Clock.Now().Sub(began) < x.v.BackoffMax {
 		clock.Sleep(ctx, x.v.Clock, pause.Next(x.v.Backoff/8, x.v.Backoff))
@@ -180,8 +181,8 @@ func (x *verification) needsCoordinator(p *verifying) bool {
 	return p.row.guard != producer.NoGuard || x.v.Txns.MayHang(p.replica, x.is.ProducerID)
 }
 
-// explain turns what the coordinator said into what the producer is told: errors
-// that it would not come again after become one that it does.
+// explain translates the coordinator's error for the producer. A producer does not retry a write after the
+// coordinator's own temporary errors, so those become NOT_ENOUGH_REPLICAS, which it does retry.
 func (r *verified) explain(add bool, version int16) {
 	k, ok := r.err.(*kerr.Error)
 	if !ok {

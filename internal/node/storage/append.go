@@ -8,21 +8,18 @@ import (
 	"weir/internal/node/storage/producer"
 )
 
-// Append adds whole batches at the end.
+// Append adds whole batches at the end of the log. The caller owns b again when it returns.
 //
-// On a leader (a.Assign) b holds validated v2 batches; base offset and leader
-// epoch are patched into b. On a follower b is what the leader sent: a cut last
-// batch is left out, CRCs are checked, and batches of a leader epoch above
-// a.LeaderEpoch end the append (the leader has been replaced meanwhile). The
-// caller owns b again when Append returns.
+// On a leader (a.Assign), b holds validated v2 batches, and Append writes the base offset and the leader epoch into b.
+// On a follower, b is what the leader has sent. Append then checks the CRCs, and leaves out a last batch that is cut.
+// It stops before a batch with a leader epoch above a.LeaderEpoch.
 //
-// When flush.messages asks for it, Append returns after an fsync, which
-// appends that wait at the same time share; but see DeferSync.
+// If flush.messages asks for a sync, Append returns after it, unless a.DeferSync leaves it to the caller. Appends that
+// wait at the same time share one.
 //
-// Errors: the refusals of package producer, *UnexpectedOffsetError,
-// *BadBatchError, *TooLargeError: refused. *DiskError with ErrNoSpace: refused
-// for want of room, the log is as before. *DiskError otherwise: see Transient
-// and DiskFailed.
+// The errors of package producer, *UnexpectedOffsetError, *BadBatchError and *TooLargeError refuse the batches. So does
+// a *DiskError that wraps ErrNoSpace, which leaves the log as it was. For any other *DiskError, see Transient and
+// DiskFailed.
 func (l *Log) Append(b []byte, a Append) (Appended, error) {
 	if err := l.syncTruncation(); err != nil {
 		return Appended{}, err
@@ -31,6 +28,7 @@ func (l *Log) Append(b []byte, a Append) (Appended, error) {
 	r, err := l.appendLocked(b, a)
 	l.mu.Unlock()
 	if err != nil {
+		// The producer state remembers only the last few batches, so a refused one may be the retry of an older one.
 		leader, _ := l.epochs.History().Last()
 		original, err := l.producers.findRetried(err, leader.StartOffset)
 		if err != nil {
@@ -38,7 +36,7 @@ func (l *Log) Append(b []byte, a Append) (Appended, error) {
 		}
 		r = duplicateOf(*original, l.LogStart())
 	}
-	// A duplicate too: its original may still wait for the fsync.
+	// A duplicate waits for the sync too, because its original may not be durable yet.
 	switch end, interval := r.LastOffset+1, l.cfg.Load().FlushMessages; {
 	case interval == 1 && a.DeferSync:
 	case interval == 1:
@@ -72,7 +70,8 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 		return out, nil
 	}
 	cfg := l.cfg.Load()
-	if a.Assign && len(in.bytes) > int(cfg.SegmentBytes) { // a copy must take what was stored under a larger limit
+	// Only a leader checks the size. A follower must take what its leader has stored under a larger limit.
+	if a.Assign && len(in.bytes) > int(cfg.SegmentBytes) {
 		return Appended{}, &TooLargeError{Name: l.name, Size: len(in.bytes), Limit: int(cfg.SegmentBytes)}
 	}
 	original, duplicate, err := l.producers.state.Check(in.bytes, producer.Writer{
@@ -87,10 +86,11 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 	if a.Refusal != nil {
 		return Appended{}, a.Refusal
 	}
+	// The disk is checked before the topic's growth, because a refusal by the disk also reports that it is full, which
+	// moves its leaderships to other brokers. That must happen even if only a restricted topic writes to it.
 	if err := l.takeDiskSpace(in.bytes); err != nil {
 		return Appended{}, err
 	}
-	// This comes second, so that a disk that is full all the same is still handed over.
 	if err := l.checkTopicGrowth(in.bytes, a); err != nil {
 		return Appended{}, err
 	}
@@ -108,8 +108,8 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 	return out, nil
 }
 
-// scan checks the batches, patches offsets and epochs on a leader, and leaves
-// out what a follower must not take.
+// scan checks the batches of an append. On a leader it gives them their offsets and the leader epoch. On a follower it
+// leaves out those that must not be taken.
 func (l *Log) scan(b []byte, a Append, logEnd int64) (incoming, error) {
 	in := incoming{maxTs: batch.NoTimestamp, appendMs: batch.NoTimestamp}
 	next := logEnd
@@ -139,7 +139,8 @@ func (l *Log) scan(b []byte, a Append, logEnd int64) (incoming, error) {
 				in.appendMs = e.MaxTimestamp()
 			}
 		}
-		if in.last = e.LastOffset(); in.last-in.first > batch.MaxSpan { // a leader sends from one segment
+		// A leader sends from one segment, so batches that span more offsets than a segment can hold are damaged.
+		if in.last = e.LastOffset(); in.last-in.first > batch.MaxSpan {
 			return in, &BadBatchError{l.name, fmt.Errorf("offsets %d to %d do not fit into one segment", in.first, in.last)}
 		}
 		in.maxTs = max(in.maxTs, e.MaxTimestamp())
@@ -178,7 +179,8 @@ func (l *Log) checkCopiedBatch(e batch.Entry, next int64) (first int64, err erro
 	return first, nil
 }
 
-// writeLocked is the one write, and what follows from it.
+// writeLocked writes the batches to the active segment, updates the producers and the leader epochs, and publishes the
+// new log end. It syncs nothing.
 func (l *Log) writeLocked(in *incoming, a Append) error {
 	v := &l.draft
 	seg := v.active()
@@ -201,14 +203,15 @@ func (l *Log) writeLocked(in *incoming, a Append) error {
 	return nil
 }
 
-// undoAppendLocked takes batches back that are written but whose transaction
-// index entry failed, so that the log is as before. When that fails too, the
-// log is unusable until it is opened again.
+// undoAppendLocked removes batches that were written, but whose entry in the transaction index has failed, so that the
+// log is as before. If that fails too, the log is unusable until it is opened again.
 func (l *Log) undoAppendLocked(in *incoming, cause error) error {
 	defer l.beginCritical()()
 	v := &l.draft
 	_, err := v.active().TruncateTo(in.first)
-	if err == nil { // a replay of the journal would not overwrite the batches
+	if err == nil {
+		// A power cut must not bring the batches back. Later records may be durable only in the journal, and a replay
+		// would not write them over intact batches.
 		err = v.active().FlushRecords()
 	}
 	if err == nil {

@@ -199,7 +199,7 @@ func (c *Compaction) swapHeld(old []*segment.Segment, with *segment.Segment) (sw
 	if err := c.Check(); err != nil {
 		return false, err
 	}
-	if err := c.l.leaveJournalHeld(old[len(old)-1].BaseOffset() + 1); err != nil {
+	if err := c.l.syncAndVoidHeld(old[len(old)-1].BaseOffset() + 1); err != nil {
 		return false, err
 	}
 	for _, s := range old[1:] { // after a power cut, readSwapEnd compares them with the new segment

@@ -20,8 +20,7 @@
 //
 //	logStart <= localStart <= highWatermark <= logEnd
 //	logStart <= lastStable    <= highWatermark
-//	recoveryPoint <= what is fsynced in log, indexes, snapshots, epoch file
-//	recoveryPoint <= CommitLimit, below which the records are in synced files or in the journal
+//	recoveryPoint <= syncedEnd <= durableEnd <= logEnd, as docs/internals/durability.md draws them
 //
 // logStart and the recovery point are checkpointed by storage/dirs, which hands
 // them back to Open. A log start is stored before it takes effect (logstart.go).
@@ -47,6 +46,47 @@
 //
 // The hardest rules are explained at the top of logstart.go, age.go, audit.go, truncate.go and resumepoint.go.
 //
+// # Recovery
+//
+// After an unclean stop, the end of a log may be missing or torn, and its indexes, leader epochs and producer snapshots
+// may be older or newer than its records. [Open] makes them agree again, in these steps:
+//
+//  1. The journal writes back the records that were durable only there (package journal).
+//  2. Deletions and compactions that were interrupted are finished or undone (leftovers.go).
+//  3. The batches are read from the segment that holds the recovery point on, or from the resume point (recover.go,
+//     resumepoint.go). The log ends before the first broken one. The indexes, the leader epochs and the producer state
+//     are rebuilt on the way.
+//  4. The result is compared with the evidence of the log's past (audit.go).
+//
+// Recovery keeps these invariants:
+//
+//   - It takes a broken batch for a torn write only above the recovery point. If it meets one below, Open fails, and
+//     cuts nothing.
+//   - It deletes no intact batch. Those after a cut or a gap may have been acknowledged, so they are set aside, if the
+//     disk has space for that (setaside.go).
+//   - A batch that can be read is not thereby known to be on disk. It is written again before a sync of its segment
+//     counts (unsynced.go).
+//   - A log that ends below an offset that is known to have been durable has lost records. It opens, but the audit
+//     reports that, and the replica no longer counts as complete.
+//
+// For example, a log has segments at offsets 0 and 1000 when the power fails:
+//
+//	0             1000          1400           1700         1750       1760
+//	|-------------|-------------|--------------|------------|----------|
+//	              recovery      resume         synced       durable    log
+//	              point         point          end          end        end
+//
+// The journal writes 1700 to 1749 back, where they are missing. Recovery does not scan the first segment. It takes
+// the producer state and the ends of the indexes from the resume point, and reads from 1400 on. Suppose that the batch
+// at 1755 is torn. The log then ends there, and an intact batch at 1758 is set aside. The records from 1750 to 1754
+// stay. This replica has never confirmed them, and it cannot until they have been written again and synced. Had the log
+// ended at 1720 instead, the audit would have reported a loss, since the journal had reached 1750.
+//
+// A killed process gets the same recovery as a power cut. The alternative is to trust the page cache after a kill, and
+// to read less. But files can be cut or restored while the process is down, so that takes a record of where each log
+// ended, written before every acknowledgement. It is also a second recovery to keep right. And it gains little when
+// every acknowledged record is on disk anyway, and when resume points keep the reading short.
+//
 // # Damage
 //
 // Reads verify what they return (verify.go) and note the segments in which they met damage. The owner examines those, and
@@ -56,9 +96,6 @@
 // Derived data is never trusted more than its source. Compaction (pass.go), truncation, producer state (restore.go,
 // retries.go), epochs (epochscan.go) and indexes get their batches from one verified walk (walk.go), and transaction indexes
 // are compared with the markers (aborted.go). What damage has stopped goes on after the repair.
-//
-// Open compares the log with the evidence of its past (audit.go, package audit). Recovery deletes no intact record: it
-// sets them aside (setaside.go).
 //
 // # Damage that goes unnoticed
 //

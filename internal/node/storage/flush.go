@@ -25,16 +25,19 @@ const never = math.MaxInt64
 type flushScope uint8
 
 const (
-	upToOffset flushScope = iota // all files, as far as requested
-	wholeLog                     // all files up to the log end, so that the callers in line have nothing left to do
-	allRecords                   // like wholeLog, but without what recovery can rebuild
+	// upToOffset syncs all kinds of files, as far as the requested offset.
+	upToOffset flushScope = iota
+	// wholeLog syncs all kinds of files up to the log end, so that the callers who wait have nothing left to do.
+	wholeLog
+	// allRecords syncs the records up to the log end, but nothing that recovery can rebuild from them.
+	allRecords
 )
 
 // FlushesEveryRecord reports whether each record is synced before it is acknowledged.
 func (l *Log) FlushesEveryRecord() bool { return l.cfg.Load().FlushMessages == 1 }
 
-// CommitLimit is the offset from which this replica's records must not count as stored: the first that a power cut can take if
-// the log flushes every record, and otherwise math.MaxInt64.
+// CommitLimit returns the offset from which this replica must not confirm records. In a log that syncs every record,
+// that is the first offset that a power cut could take. Any other log has no limit, and returns math.MaxInt64.
 func (l *Log) CommitLimit() int64 {
 	if !l.FlushesEveryRecord() {
 		return math.MaxInt64
@@ -42,8 +45,8 @@ func (l *Log) CommitLimit() int64 {
 	return max(l.flusher.durableEnd(), l.LocalStart())
 }
 
-// AwaitsFlush reports whether there are records beyond CommitLimit. Their sync is under way, or they are left by a killed process,
-// a failed flush or an earlier setting.
+// AwaitsFlush reports whether there are records beyond CommitLimit. Usually their sync is under way. They can also be
+// left over from a killed process, a failed sync, or a time when the topic had no syncs.
 func (l *Log) AwaitsFlush() bool { return l.CommitLimit() < l.LogEnd() }
 
 // Flush makes everything below upTo survive a power cut, and raises the
@@ -56,24 +59,29 @@ func (l *Log) Flush(upTo int64) error {
 	return l.flusher.flush(upTo, upToOffset)
 }
 
-// flusher owns the recovery point, below which everything survives a power cut, and the list of what is not synced yet.
+// flusher syncs a log's own files. It owns the offsets that say how much is durable, which docs/internals/durability.md
+// draws, and the list of the files that are not synced yet.
+//
+// Invariant: recovery <= reached(allRecords) <= durableEnd() <= logEnd. The first two hold by definition, and
+// publishLocked asserts the last.
 type flusher struct {
 	*shared
 	epochs   *leaderEpochs
 	identity *identity
 
 	// Written under flushMu.
-	recovery    atomic.Int64
-	syncedEnd   atomic.Int64 // of the records alone; see syncRecords. Invariant: syncedEnd <= logEnd
+	recovery    atomic.Int64 // below it, all files are synced
+	syncedEnd   atomic.Int64 // below it, the records are synced in their segments; may lag behind recovery
 	lastFlushMs atomic.Int64
 	syncErr     error // the first failed fsync, which every later flush returns
 	// keptSnapshot is the offset of a snapshot that must be written again before its sync, or 0; see unsynced.go.
 	keptSnapshot int64
-	// resumeMark is that of the stored resume point, or nil if there is none.
-	// Invariant: the log end never falls below its Next; see checkTruncated.
+	// resumeMark is the position of the stored resume point, or nil if there is none. The log end never falls below its
+	// Next; see checkTruncated.
 	resumeMark atomic.Pointer[segment.Mark]
 
-	// journaledEnd is written by the journal's rounds, and by a truncation while it keeps them away.
+	// journaledEnd is the end of the records that the journal has synced. Rounds raise it. A truncation lowers it,
+	// while journalState.isTruncating keeps the rounds away.
 	journaledEnd atomic.Int64
 	// noteSynced tells the journal that syncedEnd has risen.
 	noteSynced func()
@@ -94,7 +102,8 @@ func (fl *flusher) reached(scope flushScope) int64 {
 // durableEnd returns the offset below which the records survive a power cut, in their own files or in the journal.
 func (fl *flusher) durableEnd() int64 { return max(fl.reached(allRecords), fl.journaledEnd.Load()) }
 
-// flush waits for its turn, and often finds that the one before has done its work.
+// flush syncs the files of a scope up to an offset. Only one flush runs at a time, so a caller that has had to wait
+// often finds that the flush before has done its work.
 func (fl *flusher) flush(upTo int64, scope flushScope) error {
 	if fl.reached(scope) >= upTo {
 		return nil
@@ -127,7 +136,7 @@ func (fl *flusher) flushHeld(upTo int64, scope flushScope) error {
 	if err := fl.sync(w); err != nil {
 		fl.restore(w)
 		if gone := fl.view.Load().gone; gone != nil {
-			return gone // given up meanwhile, its files with it
+			return gone // the log was closed or deleted meanwhile, which explains the error
 		}
 		return storageError(w.dir, "flush", err)
 	}
@@ -140,6 +149,8 @@ func (fl *flusher) flushHeld(upTo int64, scope flushScope) error {
 	return nil
 }
 
+// capture lists what a flush has to sync, or returns nil if there is nothing. It holds mu only for that, so appends go
+// on during the sync.
 func (fl *flusher) capture(upTo int64, scope flushScope) (*flushWork, error) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
@@ -157,7 +168,8 @@ func (fl *flusher) capture(upTo int64, scope flushScope) (*flushWork, error) {
 	}
 	w := &flushWork{dir: fl.dir.Path(), end: upTo, names: fl.unsyncedNames}
 	first := v.floor(from)
-	if before := v.floor(from - 1); v.segments[before].Dirty() { // a roll at the recovery point has completed its indexes
+	// A roll exactly at the recovery point has added to the indexes of the segment before that point.
+	if before := v.floor(from - 1); v.segments[before].Dirty() {
 		first = before
 	}
 	for _, s := range v.segments[first:] {
@@ -175,7 +187,7 @@ func (fl *flusher) capture(upTo int64, scope flushScope) (*flushWork, error) {
 	return w, nil
 }
 
-// restore gives back what a failed flush has not synced.
+// restore follows a failed flush, and puts what it has not synced back on the list for the next one.
 func (fl *flusher) restore(w *flushWork) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
@@ -207,7 +219,8 @@ func (fl *flusher) markSynced(w *flushWork) {
 	fl.identity.markSynced(w.topicID, w.newDir)
 }
 
-// sync does the work unless an fsync has failed before: callers that waited behind it must fail too.
+// sync does the work of a flush. After one failed fsync it fails forever, because Linux reports a lost write only once,
+// and a second fsync would succeed without the bytes.
 func (fl *flusher) sync(w *flushWork) error {
 	if fl.syncErr != nil {
 		return fl.syncErr
@@ -216,7 +229,8 @@ func (fl *flusher) sync(w *flushWork) error {
 	if !w.recordsOnly {
 		err = fl.syncFiles(w)
 	}
-	// Replication must go on without room for an index or the epochs, because a follower learns by fetching what it may delete.
+	// If a full disk has refused an index or the epochs, the records must become durable all the same. Otherwise a
+	// follower would stop fetching, and only by fetching does it learn what it may delete.
 	if w.recordsOnly || diskFull(err) && fl.cfg.Load().FlushMessages == 1 {
 		err = cmp.Or(fl.syncRecords(w), err)
 	}
@@ -226,7 +240,7 @@ func (fl *flusher) sync(w *flushWork) error {
 	return err
 }
 
-// syncRecords syncs what recovery cannot rebuild.
+// syncRecords syncs what recovery cannot rebuild: the topic id, the records, and the names of their files.
 func (fl *flusher) syncRecords(w *flushWork) error {
 	if err := fl.identity.sync(w); err != nil {
 		return err
@@ -246,8 +260,8 @@ func (fl *flusher) syncRecords(w *flushWork) error {
 	return nil
 }
 
-// syncFiles does the fsyncs of a flush: whose log it is, the data, then what describes
-// it, and the directory that names it all.
+// syncFiles syncs the topic id, the segments with their indexes, the producer snapshots, the directory and the leader
+// epochs, in that order.
 func (fl *flusher) syncFiles(w *flushWork) error {
 	if err := fl.identity.sync(w); err != nil {
 		return err
@@ -265,7 +279,8 @@ func (fl *flusher) syncFiles(w *flushWork) error {
 			return syncError(err)
 		}
 	}
-	if w.names { // before the epochs, whose replacement syncs the directory too but may be retried
+	// Writing the epochs syncs the directory too, but a failure there may be retried, and this one must not be.
+	if w.names {
 		if err := fl.fs.SyncDir(w.dir); err != nil {
 			return syncError(err)
 		}
@@ -276,8 +291,8 @@ func (fl *flusher) syncFiles(w *flushWork) error {
 	return nil
 }
 
-// syncRest makes durable what a flush that had no new records has passed over:
-// trimmed indexes, a last snapshot, epochs assigned since.
+// syncRest syncs what can change without a new record, and what a flush therefore skips: trimmed indexes, the last
+// snapshot, and leader epochs that have no records yet.
 func (fl *flusher) syncRest() error {
 	w := fl.captureAll()
 	err := fl.sync(w)
@@ -308,7 +323,8 @@ func (fl *flusher) syncSnapshot(dir string, offset int64) error {
 	if err != nil {
 		return vfs.IgnoreMissing(err)
 	}
-	// A write that failed while the file was closed needs no check. It leaves a wrong CRC, and the state is rebuilt.
+	// Unlike a segment, a snapshot needs no check for a write that failed while its file was closed. That would leave a
+	// wrong CRC, and recovery would rebuild the state.
 	return errors.Join(f.Sync(), f.Close())
 }
 

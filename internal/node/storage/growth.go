@@ -21,8 +21,8 @@ func (e *GrowthError) Error() string {
 
 func (e *GrowthError) Unwrap() error { return ErrNoSpace }
 
-// checkTopicGrowth refuses a leader's records if the disk restricts their topic. It admits all copies of a leader's
-// log.
+// checkTopicGrowth refuses a leader's records if their topic is filling a nearly full disk. A follower takes whatever
+// its leader has stored, and transaction markers always pass.
 func (l *Log) checkTopicGrowth(batches []byte, a Append) error {
 	r := l.gate.FindRestriction(l.topic)
 	refuses := r.LeadersRefuse && !r.Spared[l.partition] && (a.Assign || a.FromSource)
@@ -32,8 +32,8 @@ func (l *Log) checkTopicGrowth(batches []byte, a Append) error {
 	return &DiskError{Dir: l.Dir(), Op: "append", Err: &GrowthError{Topic: l.topic, Grown: r.Grown, Room: r.Room}}
 }
 
-// explainGap returns the refusal of a restricted topic in place of a gap in the sequence numbers. The batches in
-// flight behind a refused one have such a gap, and their producer should see the cause.
+// explainGap replaces the error for a gap in the sequence numbers if the topic's growth is restricted. The batches that
+// were in flight after a refused one have such a gap, and their producer should see the real cause.
 func (l *Log) explainGap(refusal error, batches []byte, a Append) error {
 	mayBeRetry := errors.As(refusal, new(*producer.ForgottenError))
 	if mayBeRetry || !errors.Is(refusal, producer.ErrOutOfOrderSequence) {

@@ -19,8 +19,8 @@ import (
 // A batch's CRC covers neither its base offset nor its leader epoch, and elections compare replicas by exactly these.
 // Recovery therefore checks them against what else is known.
 
-// checkBaseOffset refuses a batch of the last segment that is one bit away from offset next and so jumps over the
-// high watermark. Compaction does not touch that segment.
+// checkBaseOffset refuses a batch of the last segment whose base offset differs from next in one bit, and which thereby
+// jumps over the high watermark. Compaction does not touch the last segment, so the likely cause is a flipped bit.
 func (ld *loader) checkBaseOffset(e segment.Entry, next int64) error {
 	b, ok := e.Batch()
 	last, hw := ld.segments[len(ld.segments)-1], ld.past.HighWatermark
@@ -116,8 +116,9 @@ func (b placedBatch) offsetDamage() string {
 // errCutEarlier means that cutBefore has cut the segment itself, which has to be recovered again.
 var errCutEarlier = errors.New("the segment was cut before its last accepted batch")
 
-// prepareCut sets aside the bytes [from, to) that recovery is about to cut. If last, the run of batches before them, began with a gap and
-// they continue the log as it would be without that gap, the damage is last's base offset, and the cut moves before it.
+// prepareCut sets aside the bytes [from, to) that recovery is about to cut. last is the run of batches before them. If
+// that run began with a gap, and the cut bytes would continue the log without the gap, then the damage is really the
+// run's base offset. The cut then moves before the run.
 func (ld *loader) prepareCut(s *segment.Segment, last placedBatch, from, to int64) error {
 	if last.base == last.expected || to-from < batch.HeaderLen {
 		return ld.setAsideFrom(s, from, to)
@@ -143,9 +144,11 @@ func (ld *loader) setAsideFrom(s *segment.Segment, from, to int64) error {
 	return ld.setAsideTail(s, from, to)
 }
 
-// cutUnconfirmed cuts last, with which a log ends that has lost committed records, if its base offset or leader epoch is one
-// bit away from the expected one. The batches that could confirm it are gone. If the gap is real, the leader that compacted it has
-// flushed the batch. The inventory says which epoch is expected only if no other program has run since it was written.
+// cutUnconfirmed looks at the last batch of a log that has lost committed records, so that no later batch can confirm
+// its header. It cuts that batch if its base offset or its leader epoch differs from the expected one in one bit.
+//
+// If the gap before the batch was real, the cut loses nothing, because the leader that compacted the gap has flushed
+// the batch. The inventory tells the expected epoch only if no other program has run since it was written.
 func (ld *loader) cutUnconfirmed(s *segment.Segment, last placedBatch) error {
 	if last.end == 0 || last.expected < ld.past.RecoveryPoint || last.end >= ld.past.HighWatermark {
 		return nil

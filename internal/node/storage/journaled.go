@@ -18,37 +18,50 @@ import (
 // than a sync of the log's own file, even on a slow disk.
 const maxJournaledTail = 256 << 10
 
-// maxReadTail allows for what has arrived since the log chose the journal.
+// maxReadTail is the most that a round copies. It exceeds maxJournaledTail because appends go on between the moment
+// when a log chooses the journal and the round.
 const maxReadTail = 2 * maxJournaledTail
 
-// journalState is a log's side of its directory's journal.
+// journalState is a log's side of its directory's journal. Rounds read it without the log's locks. A truncation holds
+// those while it waits for the disk, and one round serves all logs, so it must not wait for one of them.
 type journalState struct {
 	*journal.Journal // may be nil
 
-	seenAt time.Time // see isPresent; only rounds use it
+	seenAt time.Time // when isPresent last looked; only rounds use it
 	kept   keptAppends
 
-	// entered is set by a round before it checks barred, and a truncation sets barred before it checks entered. So
-	// either the round leaves the log alone, or the truncation voids what the round writes.
-	entered, barred atomic.Bool
-	// isHeir means that the journal has copies of the last run, which need a void as well. It is fixed once open.
-	isHeir bool
-	// written is view.written at the last sync of either kind.
+	// These two flags keep a round from copying records that a truncation is removing, which a replay would bring back.
+	// Each side sets its own flag first, and then reads the other's:
+	//
+	//	round (viewForRound)              truncation (Log.truncate)
+	//	1. set mayHaveCopies              1. set isTruncating
+	//	2. if isTruncating, copy nothing  2. if mayHaveCopies, void the copies
+	//
+	// So at least one of them sees the other. If the round goes ahead, the void waits for that round and withdraws what
+	// it has written. mayHaveCopies is never cleared; it only spares the void to logs that have never used the journal.
+	mayHaveCopies, isTruncating atomic.Bool
+	// hasOldCopies means that the journal has copies from before the last crash, which a truncation must void too. It
+	// is fixed once the log is open.
+	hasOldCopies bool
+	// written is view.written as of the last sync, whether by a round or of the log's own files; see measureTail.
 	written atomic.Int64
-	// claim is the journal.Claim that the next SyncApart settles.
+	// claim is the journal.Claim that ClaimInPlace was granted. The next SyncApart reports how long it has taken.
 	claim atomic.Int32
 	// markerEnd is the log end after the last append with a transaction marker.
 	markerEnd atomic.Int64
-	// mayBeCut keeps the log out until it has synced its own files. A killed process may have left a truncation
-	// unsynced, and a power cut would then bring back old records where a replay expects none. The journal held no
-	// copy of such a log.
-	mayBeCut atomic.Bool
+	// needsOwnSync keeps the log out of the journal until it has synced its own files once. The last process may have
+	// been killed between a truncation and its sync. If new records were durable only in the journal, a power cut could
+	// then bring back the old ones in their place, and a replay does not overwrite intact batches. A truncation voids
+	// all copies first, so only a log of which the journal knows nothing starts this way.
+	needsOwnSync atomic.Bool
 }
 
 // SyncRecords makes all records survive a power cut, usually with one fsync that other logs share. It does not raise
 // the recovery point, above which Weir and Apache Kafka rebuild the indexes and the producer state.
 func (l *Log) SyncRecords() error { return l.syncUpTo(l.LogEnd()) }
 
+// syncUpTo tries a round of the journal first. SyncApart then has nothing left to do, unless the journal has declined
+// the log.
 func (l *Log) syncUpTo(end int64) error {
 	if j := l.ChooseJournal(); j != nil && l.flusher.durableEnd() < end {
 		if isInPlace := l.ClaimInPlace(false); !isInPlace {
@@ -58,7 +71,7 @@ func (l *Log) syncUpTo(end int64) error {
 	return l.SyncApart(end)
 }
 
-// syncInTurn is like SyncRecords, but does nothing if the journal postpones the log.
+// syncInTurn is like SyncRecords, but does nothing if the journal postpones the log. The next Tick then tries again.
 func (l *Log) syncInTurn() error {
 	end := l.LogEnd()
 	if j := l.ChooseJournal(); j != nil && SyncTogether(j, []*Log{l}, journal.FirstTry)[0] {
@@ -102,14 +115,15 @@ func SyncTogether(j *journal.Journal, logs []*Log, turn journal.Turn) (postponed
 	}
 	postponed = make([]bool, len(logs))
 	if len(waiting) > 0 {
-		for k, isPostponed := range j.Offer(waiting, turn) {
+		for k, isPostponed := range j.SyncOrPostpone(waiting, turn) {
 			postponed[places[k]] = isPostponed
 		}
 	}
 	return postponed
 }
 
-// noteMarkers lets a transaction marker among appended batches, which end at an offset, pass the postponed logs.
+// noteMarkers records whether appended batches, which end at an offset, include a transaction marker. Consumers with
+// read_committed wait for markers, so a journal that postpones logs prefers those that have one.
 func (l *Log) noteMarkers(batches []byte, end int64) {
 	for len(batches) > 0 {
 		e, rest, err := batch.NextEntry(batches)
@@ -130,7 +144,8 @@ func (l *Log) AwaitsMarkerSync() bool {
 	return l.flusher.durableEnd() < end && end <= l.LogEnd() // a truncation may have removed it
 }
 
-// SyncApart syncs the log's own files, unless its records are already durable up to an offset.
+// SyncApart syncs the records in the log's own files, apart from the journal's rounds. It does nothing if they are
+// already durable up to end.
 func (l *Log) SyncApart(end int64) error {
 	if l.flusher.durableEnd() >= end {
 		return nil
@@ -153,24 +168,26 @@ func (l *Log) SyncApart(end int64) error {
 }
 
 func (l *Log) journalError(err error) error {
-	if errors.Is(err, journal.ErrStopped) { // the directory has failed or is closed, and its logs are about to follow
+	// The directory has failed or is closed, and its logs are about to follow.
+	if errors.Is(err, journal.ErrStopped) {
 		return ErrClosed
 	}
 	return diskError(l.Dir(), "flush", err)
 }
 
+// noteSynced follows a sync of the records in the log's own files.
 func (l *Log) noteSynced() {
-	l.journal.mayBeCut.Store(false)
+	l.journal.needsOwnSync.Store(false)
 	if l.journal.Journal != nil {
 		l.journal.NoteSynced((*journaledLog)(l))
 	}
 }
 
-// leaveJournalHeld precedes a change to the segments that begin below an offset, which a replay must not undo. It
-// syncs their records, and then voids their copies.
-func (l *Log) leaveJournalHeld(below int64) error {
+// syncAndVoidHeld precedes a change to the segments that begin below an offset, which a replay would otherwise undo. It
+// voids their copies in the journal. Those may be the only durable ones, so it first syncs the segments.
+func (l *Log) syncAndVoidHeld(below int64) error {
 	v := l.view.Load()
-	if !l.journal.entered.Load() && !l.journal.isHeir || v.gone != nil {
+	if !l.journal.mayHaveCopies.Load() && !l.journal.hasOldCopies || v.gone != nil {
 		return nil
 	}
 	if l.flusher.reached(allRecords) < v.nextOffset(v.floor(below-1)) {
@@ -181,8 +198,9 @@ func (l *Log) leaveJournalHeld(below int64) error {
 	return l.journalError(l.journal.Void((*journaledLog)(l), below))
 }
 
-// RetireFromJournal follows the renaming or removal of the log's folder. Before another log takes its name, the caller
-// awaits that; see journal.Journal.AwaitVoids.
+// RetireFromJournal voids all copies of a log whose folder has been renamed or removed, without waiting. Before another
+// log takes the name, the caller must wait with journal.Journal.AwaitVoids, or a replay could write the old records
+// into the new log.
 func (l *Log) RetireFromJournal() {
 	if l.journal.Journal != nil {
 		l.journal.Retire((*journaledLog)(l))
@@ -207,16 +225,19 @@ func (j *journaledLog) Classify() (topic string, hasMarker bool) {
 	return j.topic, (*Log)(j).AwaitsMarkerSync()
 }
 
-// enter returns the view from which a round may copy, or nil. A replay finds a log by its name and its topic id, so
-// the copy of a move and a log without an id stay out.
-func (j *journaledLog) enter() *view {
-	// TopicID takes the log's lock, which a truncation may hold for long.
-	isFirst := !j.journal.entered.Load()
-	if isFirst && (j.journal.barred.Load() || (*Log)(j).TopicID().IsZero()) {
+// viewForRound returns the view from which a round may copy, or nil if the log has to sync its own files. A replay
+// finds a log by the name of its folder and by its topic id. So a log without an id stays out, and so does one whose
+// folder has another name, such as the copy of a move between disks.
+func (j *journaledLog) viewForRound() *view {
+	// TopicID takes the log's lock, which a truncation may hold for long. So it is checked only before the first copy,
+	// and not during a truncation.
+	isFirst := !j.journal.mayHaveCopies.Load()
+	if isFirst && (j.journal.isTruncating.Load() || (*Log)(j).TopicID().IsZero()) {
 		return nil
 	}
-	j.journal.entered.Store(true)
-	if j.journal.barred.Load() || j.journal.mayBeCut.Load() || filepath.Base(j.dir.Path()) != j.name {
+	j.journal.mayHaveCopies.Store(true)
+	isRenamed := filepath.Base(j.dir.Path()) != j.name
+	if j.journal.isTruncating.Load() || j.journal.needsOwnSync.Load() || isRenamed {
 		return nil
 	}
 	if v := j.view.Load(); v.gone == nil {
@@ -227,16 +248,17 @@ func (j *journaledLog) enter() *view {
 
 // FindSynced implements journal.Log.
 func (j *journaledLog) FindSynced() (base, end int64, ok bool) {
-	v := j.enter()
+	v := j.viewForRound()
 	if v == nil {
 		return 0, 0, false
 	}
 	return v.active().BaseOffset(), j.flusher.reached(allRecords), true
 }
 
-// ReadTail implements journal.Log. It declines after any error, which the log's own sync then meets or not.
+// ReadTail implements journal.Log. It reports no errors, but declines after any. The log then syncs its own files, and
+// that sync reports the error if it lasts.
 func (j *journaledLog) ReadTail(t *journal.Tail) bool {
-	v := j.enter()
+	v := j.viewForRound()
 	from := j.flusher.durableEnd()
 	if v == nil || from >= v.logEnd || from < v.segments[0].BaseOffset() {
 		return false
@@ -261,12 +283,13 @@ func readBack(t *journal.Tail, v *view, from int64) bool {
 			return false
 		}
 	}
-	// A page that the disk has refused may have left the page cache, and must then never count as durable.
+	// If the disk has refused a page and Linux has dropped it, the read returns other bytes. The checksums keep those
+	// from counting as durable.
 	return len(t.Runs) > 0 && segment.MeasureIntact(t.Bytes) == len(t.Bytes)
 }
 
-// isPresent reports false if another program has removed the active segment, where a replay could not put records. It
-// looks once a second, because that costs as much as the copy.
+// isPresent reports false if another program has removed the active segment, because a replay could then not restore
+// the records. It looks only once a second, since looking costs as much as the copy.
 func (j *journaledLog) isPresent(v *view) bool {
 	now := j.clock.Now()
 	if now.Sub(j.journal.seenAt) < time.Second {
@@ -304,7 +327,9 @@ func (j *journaledLog) MarkDurable(end int64) {
 	j.changed()
 }
 
-// Flush implements journal.Log. The replica hears of an error through the log's WriteBehind.
+// Flush implements journal.Log. It fails the checkpoint only if the disk has failed, or if a shortage has kept the
+// records from being synced. Missing indexes do not matter, since recovery rebuilds them. The replica learns of an
+// error through the log's WriteBehind.
 func (j *journaledLog) Flush(end int64, all bool) error {
 	l := (*Log)(j)
 	defer l.local.closeAgain([]*segment.Segment{l.view.Load().active()})()
@@ -313,7 +338,8 @@ func (j *journaledLog) Flush(end int64, all bool) error {
 	if hasRecords && all {
 		err = l.flusher.flush(end, wholeLog)
 	}
-	if l.RecoveryPoint() < end { // so that a later checkpoint does the rest
+	// The indexes are not synced yet. This puts the log on the list of a later checkpoint.
+	if l.RecoveryPoint() < end {
 		l.noteSynced()
 	}
 	if w := l.behind.Load(); w != nil && !errors.Is(err, ErrClosed) {

@@ -447,7 +447,7 @@ func TestLeavingTheJournalSyncsWhatOnlyItHolds(t *testing.T) {
 		check(t, errors.Join(e.log.Roll(), e.log.Flush(-1)))
 		e.append(spec{})
 		e.log.flushMu.Lock()
-		check(t, e.log.leaveJournalHeld(below))
+		check(t, e.log.syncAndVoidHeld(below))
 		e.log.flushMu.Unlock()
 		e.wantAfterPowerCut(2)
 	}
@@ -542,7 +542,7 @@ func TestLogOfAKilledProcessSyncsItselfBeforeItIsJournaled(t *testing.T) {
 		e := newEnv(t, nil)
 		e.append(spec{})
 		e.reopen(isClean)
-		e.log.journal.entered.Store(true) // in place of a topic id
+		e.log.journal.mayHaveCopies.Store(true) // in place of a topic id
 		isJournaled := func() bool {
 			e.append(spec{})
 			return (*journaledLog)(e.log).ReadTail(new(journal.Tail))

@@ -26,7 +26,8 @@ type keptAppend struct {
 	pos  int64
 }
 
-// keepLocked follows the write of an append, which the draft does not show yet.
+// keepLocked gives the journal's ring a copy of an append that has just been written. The draft does not include that
+// append yet, so its end is where the append begins.
 func (l *Log) keepLocked(b []byte) {
 	if l.journal.Journal == nil || !l.FlushesEveryRecord() {
 		return

@@ -85,7 +85,7 @@ func newLog(o *Options) *Log {
 	l.health.shared, l.epochs.shared, l.identity.shared, l.retention.shared = s, s, s, s
 	l.flusher = flusher{shared: s, epochs: &l.epochs, identity: &l.identity, noteSynced: l.noteSynced}
 	l.journal.Journal = o.Journal
-	l.journal.mayBeCut.Store(!o.Evidence.HadCleanShutdown && o.Evidence.SyncedEnd == 0)
+	l.journal.needsOwnSync.Store(!o.Evidence.HadCleanShutdown && o.Evidence.SyncedEnd == 0)
 	l.local = Local{shared: s, health: &l.health, epochs: &l.epochs, buffers: o.Buffers, batches: o.Batches, rand: o.Rand}
 	l.producers = Producers{
 		shared: s, health: &l.health, flusher: &l.flusher, local: &l.local, start: &l.start, state: producer.New(o.Producer),

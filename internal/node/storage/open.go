@@ -15,13 +15,11 @@ import (
 	"weir/internal/node/storage/segment"
 )
 
-// Open opens the log in o.Dir, or makes an empty one. Unless the last stop was
-// clean, segments at and above the recovery point are recovered: each batch is
-// checked, a torn tail is cut, indexes, epochs and producer state are made
-// anew. Errors: *CorruptError (data below the recovery point), *DiskError,
-// *TopicIDError.
+// Open opens the log in o.Dir, or creates an empty one. Unless the last stop was clean, it recovers the log, as the
+// package comment describes. A full disk does not keep a log from being opened. The log keeps its checkpointed start
+// until Start, which must be called before the log is served.
 //
-// A full disk does not keep a log from being opened. The log keeps its checkpointed start until Start, which must precede serving it.
+// The error is a *CorruptError for damage below the recovery point, a *DiskError or a *TopicIDError.
 func Open(o Options) (*Log, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -58,25 +56,31 @@ func (ld *loader) openAfterReplay() error {
 
 func (ld *loader) open(replayed journal.Replayed) error {
 	l, past := ld.l, ld.past
-	if !past.HadCleanShutdown { // recovery runs while the node accepts connections
+	// The node accepts connections during a recovery, so file descriptors may run short. The recovery then waits for
+	// one instead of failing.
+	if !past.HadCleanShutdown {
 		defer l.beginCritical()()
 	}
-	ld.replayed, l.journal.isHeir = replayed, replayed.HasCopies
+	ld.replayed, l.journal.hasOldCopies = replayed, replayed.HasCopies
 	if err := ld.load(); err != nil {
 		l.producers.state.Close()
 		return diskError(ld.o.Dir, "open", errors.Join(err, l.files.abandon(ld.segments)))
 	}
-	if l.LogEnd() < replayed.End { // other records will take the place of the copies
+	// The journal has copies beyond the log end. New records will get those offsets, and a later replay must not mix
+	// the two.
+	if l.LogEnd() < replayed.End {
 		l.flushMu.Lock()
-		err := l.leaveJournalHeld(never)
+		err := l.syncAndVoidHeld(never)
 		l.flushMu.Unlock()
 		if err != nil {
 			return errors.Join(err, l.drop())
 		}
 	}
-	// The next checkpoint must lie above the gaps that were kept, or the next recovery would cut there.
+	// Above the recovery point, a gap between segments looks like a lost tail. If this recovery has kept one, a flush
+	// raises the point beyond it, or the next recovery would cut the log there.
 	mayHaveGaps := past.CheckpointLost || ld.keptGap || past.Unlisted && len(ld.segments) > 1
-	// An emptied log has only a file's name for its end, and its high watermark is about to be stored there.
+	// The end of an emptied log is known only from the name of its empty segment. That name must be durable before a
+	// high watermark is stored at this offset, or a power cut would look like a loss.
 	isEmptied := l.LocalStart() == l.LogEnd() && l.LogEnd() > l.RecoveryPoint()
 	if mayHaveGaps || isEmptied {
 		if err := l.Flush(-1); err != nil && !Transient(err) {
@@ -86,14 +90,14 @@ func (ld *loader) open(replayed journal.Replayed) error {
 	if l.flusher.syncedEnd.Load() > l.RecoveryPoint() {
 		l.noteSynced()
 	}
-	// Many logs are opened and few are used at once.
+	// A node opens all its logs at the start, but uses few at a time, so the files are closed until they are needed.
 	if err := l.local.CloseIdle(); err != nil {
 		return errors.Join(err, l.drop())
 	}
 	return nil
 }
 
-// loader builds a Log; nobody else knows it yet, so no lock is taken.
+// loader builds a Log from its files. No other goroutine knows that Log yet, so the loader takes no lock.
 type loader struct {
 	l        *Log
 	o        *Options
@@ -103,7 +107,7 @@ type loader struct {
 	changed  bool               // recovery cut or removed something
 	holes    bool               // recovery has found offsets missing within a segment
 	point    *resumePoint       // may be nil
-	pointEnd int64              // of a point that no longer matches its segment; 0 otherwise
+	pointEnd int64              // the offset of a resume point that no longer matches its segment, or 0
 	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
 	keptGap  bool               // recovery has kept the segments after a gap that nothing explains
 	strayDir string             // where this recovery sets records aside; "" until it does
@@ -124,6 +128,7 @@ type loader struct {
 	producersAt    int64       // the offset that the producer state has reached; -1: unknown
 }
 
+// load takes the steps from the files of a folder to a published view.
 func (ld *loader) load() error {
 	l := ld.l
 	if err := l.identity.open(ld.o.TopicID); err != nil {
@@ -178,7 +183,7 @@ func (ld *loader) listFiles() ([]fs.DirEntry, error) {
 	return ld.l.fs.ReadDir(ld.o.Dir)
 }
 
-// openSegments opens the segments. Files of names that no log has are left alone.
+// openSegments opens the segments, and notes the indexes that have no log file. It ignores files with other names.
 func (ld *loader) openSegments(files []fs.DirEntry) error {
 	logs, txnIndexes := map[int64]bool{}, map[int64]bool{}
 	for _, f := range files {
@@ -208,8 +213,8 @@ func (ld *loader) openSegments(files []fs.DirEntry) error {
 	return nil
 }
 
-// loadEpochs reads the epoch file and reports whether it has to be made anew
-// from all batches: it is damaged, or missing although there are records.
+// loadEpochs reads the epoch file, and reports whether the leader epochs have to be rebuilt from all batches. That is
+// so if the file is damaged or missing, or if it is empty although there are records.
 func (ld *loader) loadEpochs(files []fs.DirEntry) (rebuild bool, err error) {
 	var entries []epoch.Entry
 	err = fs.ErrNotExist
@@ -248,8 +253,8 @@ func ascending(list []epoch.Entry) bool {
 	return true
 }
 
-// findEnd returns the log end. If the log has lost its tail up to a log start that it is known to have reached, it starts
-// again there.
+// findEnd returns the log end. If the log ends below a log start that it is known to have reached, its tail is lost and
+// the rest was deleted. The segments are then set aside, and the log starts empty at that offset.
 func (ld *loader) findEnd() (int64, error) {
 	l := ld.l
 	if n := len(ld.segments); n > 0 {
@@ -284,7 +289,7 @@ func (ld *loader) findEnd() (int64, error) {
 	return start, nil
 }
 
-// finish makes the view and brings epochs and producer state to the log end.
+// finish builds the view, audits it, and brings the leader epochs and the producer state to the log end.
 func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	l := ld.l
 	v := &l.draft
@@ -323,8 +328,8 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	return nil
 }
 
-// finishProducers brings the producer state to the log end. A clean close
-// leaves a snapshot there; if that is missing, the log may still have producers.
+// finishProducers brings the producer state to the log end. A clean stop leaves a snapshot there. If that is missing,
+// the log may still have producers, so the state is read from an earlier snapshot and the batches.
 func (ld *loader) finishProducers(logStart, end int64) error {
 	l, v := ld.l, &ld.l.draft
 	if err := l.producers.removeInnerSnapshotsLocked(v.segments); err != nil {
@@ -333,7 +338,8 @@ func (ld *loader) finishProducers(logStart, end int64) error {
 	if ld.producersAt != end || ld.changed || ld.past.HadCleanShutdown || l.producers.snapshots.floor != logStart {
 		return l.producers.restoreLocked(v.segments, logStart, ld.producersAt, end)
 	}
-	// Recovery has read the state up to the end. A snapshot for each log would slow the start.
+	// Recovery has already read the state up to the end. It writes no snapshot of it, because one for each log would
+	// slow the start.
 	l.producers.state.Release(logStart)
 	return nil
 }

@@ -94,7 +94,8 @@ func (l *Log) storePoint(p *pendingPoint) error {
 	return diskError(l.Dir(), "flush", err)
 }
 
-// skipPoint takes an error of the point's own file, which says nothing about the log. It returns only a shortage.
+// skipPoint handles an error of the resume point's own file. That file is only a hint, so the error is logged and does
+// not fail the log. A shortage is returned, so that the point is tried again.
 func (l *Log) skipPoint(err error) error {
 	if err == nil || Transient(err) {
 		return err
@@ -132,7 +133,8 @@ func (l *Log) writePoint(p *pendingPoint) (vfs.File, error) {
 		return nil, l.skipPoint(err)
 	}
 	if _, err := f.WriteAt(raw, 0); err != nil {
-		// The file may hold either point. This mark is of no segment, but makes a truncation withdraw it.
+		// The file may now hold the old point or the new one. This mark matches no segment, so nothing uses it, but a
+		// truncation below it still removes the file.
 		l.flusher.resumeMark.Store(&segment.Mark{Base: -1, Next: p.Next})
 		return nil, l.skipPoint(errors.Join(err, f.Close()))
 	}

@@ -11,9 +11,12 @@ import (
 	"weir/internal/node/storage/segment"
 )
 
-// recover checks the segments. After an unclean stop it reads those at and above the recovery point, except for what
-// lies below the resume point. Of the others it only checks the sizes of the indexes, and rebuilds those that are
-// broken. Reads and the scrub check their entries.
+// recover checks the segments. A segment is "unsafe" if the last stop may have torn it: after an unclean stop, those
+// are the one that holds the recovery point and all later ones. They are read batch by batch, except for what lies
+// below the resume point.
+//
+// Of the other segments, recover only checks the sizes of the indexes, and rebuilds those that are broken. Their
+// entries are checked later, by reads and by the scrub.
 func (ld *loader) recover() error {
 	unsafe := ld.firstUnsafe()
 	failed := make([]bool, len(ld.segments))
@@ -74,9 +77,10 @@ func (ld *loader) firstUnsafe() int {
 	return v.floor(ld.past.RecoveryPoint)
 }
 
-// recoverSegment makes the indexes of one segment anew and replays its batches
-// into producer state and, in the unsafe part, has the epochs agree with them. torn says that records
-// are missing at its end, so that those of later segments must go.
+// recoverSegment reads the batches of segment i, rebuilds its indexes, and applies the batches to the producer state.
+// If the segment is unsafe, it also cuts a torn end and corrects the leader epochs. It reports whether records are
+// missing at the segment's end, in which case the later segments must be set aside. remaining is only for the reports
+// of progress.
 func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, err error) {
 	l, s := ld.l, ld.segments[i]
 	base := s.BaseOffset()
@@ -84,13 +88,17 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		return false, err
 	}
 	restore := l.producers.restoreLocked
-	if !unsafe { // its records stay, and so do the later snapshots, which may spare a replay over damage
+	// No record of a safe segment is cut, so the later snapshots stay valid. They are kept, because they may spare the
+	// producer state a read of damaged batches.
+	if !unsafe {
 		restore = l.producers.revisitLocked
 	}
 	if err := restore(ld.segments[:i], ld.past.LogStart, ld.producersAt, base); err != nil {
 		return false, err
 	}
 	from := ld.findStart(s, unsafe)
+	// The resume point is of no use if the whole segment has to be read, or if the producer state or the epochs before
+	// it are in doubt. The segment is then recovered from its start.
 	if ld.holdsPoint(s) && (!unsafe || !l.producers.completeLocked() || ld.epochsCut) {
 		if err := l.flusher.removeResumePoint(); err != nil {
 			return false, err
@@ -114,7 +122,8 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	if err == nil && unsafe && i == len(ld.segments)-1 {
 		err = ld.cutUnconfirmed(s, replay.last)
 	}
-	if errors.Is(err, errCutEarlier) { // the producer state has taken the batch that is gone now
+	// The producer state has already taken the batch that was cut, so the segment is recovered again.
+	if errors.Is(err, errCutEarlier) {
 		ld.producersAt, ld.changed = -1, true
 		_, err = ld.recoverSegment(i, unsafe, remaining)
 		return unsafe, err
@@ -150,8 +159,9 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	return ld.endsAtGap(i, r.NextOffset), nil
 }
 
-// syncRebuiltIndexes syncs what recovery has rewritten of a segment below the recovery point. Once another segment follows it,
-// no flush or recovery covers it again. On a full disk the log stays in use, and a read finds an index that a power cut has torn.
+// syncRebuiltIndexes syncs the indexes that recovery has rebuilt for a segment below the recovery point. Once another
+// segment follows it, no later flush or recovery would cover them. A full disk is no error: the log stays in use, and
+// if a power cut tears such an index, a read notices that.
 func syncRebuiltIndexes(s *segment.Segment) error {
 	if !s.Dirty() {
 		return nil
@@ -162,8 +172,9 @@ func syncRebuiltIndexes(s *segment.Segment) error {
 	return nil
 }
 
-// overlapsNext reports whether the last batch of segment i reaches into the next segment, although the batch before it confirms its
-// offsets. The segments are then from two histories, as when a backup was copied over a log that had been truncated since.
+// overlapsNext reports whether the last batch of segment i reaches into the next segment, and follows the batch before
+// it without a gap, so that its offsets are not simply damaged. The two segments then come from different histories.
+// That happens when a backup is copied over a log that has been truncated since.
 func (ld *loader) overlapsNext(i int, last placedBatch) bool {
 	if i+1 == len(ld.segments) || ld.past.CheckpointLost || last.base != last.expected || last.end <= ld.segments[i+1].BaseOffset() {
 		return false
@@ -172,15 +183,18 @@ func (ld *loader) overlapsNext(i int, last placedBatch) bool {
 	return true
 }
 
-// endsAtGap reports whether the log ends with segment i, whose records end at offset end, because a power cut has taken whole
-// batches from it. Compaction leaves such gaps too, and the topic's own configuration is not known yet when logs are loaded.
+// endsAtGap reports whether the log must end with segment i, whose records end at offset end, because the next segment
+// begins later. A power cut that takes whole batches leaves such a gap. But so does compaction, and the topic's own
+// configuration is not known yet when logs are loaded. So the log ends here only if the evidence speaks against
+// compaction.
 func (ld *loader) endsAtGap(i int, end int64) bool {
 	l, past := ld.l, ld.past
 	if i+1 == len(ld.segments) || past.CheckpointLost {
 		return false
 	}
 	next := ld.segments[i+1].BaseOffset()
-	if next <= end || next-ld.segments[i].BaseOffset() > math.MaxInt32 { // too far apart for one segment
+	// There is no gap, or the offsets are too far apart to have been in one segment, which explains it.
+	if next <= end || next-ld.segments[i].BaseOffset() > math.MaxInt32 {
 		return false
 	}
 	cleaned := next <= past.Cleaned
@@ -201,8 +215,9 @@ func (ld *loader) compactionRuledOut() bool {
 	return ld.past.RanUnderWeir && !ld.past.Unlisted
 }
 
-// verify reads, before anything is cut, what must be whole: in a segment below
-// the recovery point everything, in the one that holds it the records below.
+// verify reads the batches that were synced and so must be intact, before anything is cut. Those are all batches of a
+// safe segment, and those below the recovery point in an unsafe one. Damage there is no torn write, so verify returns
+// an error and leaves the log as it is.
 func (ld *loader) verify(i int, unsafe bool) error {
 	s, below := ld.segments[i], ld.past.RecoveryPoint
 	if !unsafe || ld.past.CheckpointLost {
@@ -218,7 +233,8 @@ func (ld *loader) verify(i int, unsafe bool) error {
 	}
 	pos := from.Pos
 	for e, err := range s.Batches(pos, size) {
-		if next >= below { // from here on a torn end is no wonder
+		// The remaining batches may not have been synced, so a power cut may have torn them.
+		if next >= below {
 			return nil
 		}
 		if err != nil {
@@ -238,7 +254,9 @@ func (ld *loader) verify(i int, unsafe bool) error {
 		err := &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: "the file ends within it"}
 		return ld.l.health.segmentError(ld.o.Dir, "recover", s, next, err)
 	}
-	if !unsafe { // rebuilding the indexes would erase the evidence
+	// The old indexes show whether the file has lost its end. Check that now, because rebuilding them erases the
+	// evidence.
+	if !unsafe {
 		return ld.l.health.segmentError(ld.o.Dir, "recover", s, next, s.CheckGap(next, below))
 	}
 	return nil
@@ -268,9 +286,9 @@ func (ld *loader) dropFrom(i int) error {
 	return nil
 }
 
-// agreeOnEpoch makes the epochs agree with one batch of a log that an unclean
-// stop has left. What the file tells stays where it is not refuted: compaction
-// may have removed the record that an epoch begins with.
+// agreeOnEpoch corrects the leader epochs by one batch of an unsafe segment, since the epoch file may be older than the
+// records. from is the end of the batch before. An entry of the file stays unless a batch contradicts it, because
+// compaction may have removed the record with which its epoch began.
 func (ld *loader) agreeOnEpoch(e batch.Entry, from int64) {
 	l := ld.l
 	b, ok := e.Batch()
@@ -295,9 +313,9 @@ func (ld *loader) agreeOnEpoch(e batch.Entry, from int64) {
 	}
 }
 
-// RecoverySize is how many bytes Open has to read of a log's directory after an unclean stop: those of the segments from the
-// one that holds the recovery point on. It is an estimate, to tell how long that takes; what is not to be understood counts
-// for nothing.
+// RecoverySize estimates how many bytes Open has to read of a log after an unclean stop, so that the node can say how
+// long its start will take. It counts the segments from the one that holds the recovery point on, less what the resume
+// point skips.
 func RecoverySize(fsys vfs.FS, dir string, recoveryPoint int64) (int64, error) {
 	files, err := fsys.ReadDir(dir)
 	if err != nil {

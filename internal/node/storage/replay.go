@@ -8,7 +8,8 @@ import (
 	"weir/internal/node/storage/segment"
 )
 
-// replay takes the batches of a segment that is being recovered into the epochs and the producer state.
+// replay applies the batches of a segment that is being recovered to the leader epochs and the producer state. It is
+// unrelated to the replay of the journal, which has finished before.
 type replay struct {
 	ld      *loader
 	segment *segment.Segment
@@ -52,6 +53,8 @@ func (r *replay) prepareCut(from, to int64) error {
 	return r.ld.prepareCut(r.segment, r.run, from, to)
 }
 
+// place notes where a batch lies in relation to the one before. No checksum covers its base offset or its leader epoch,
+// so headers.go needs that to judge them.
 func (r *replay) place(b batch.Batch, pos int64) {
 	follows := r.next > r.segment.BaseOffset()
 	r.ld.holes = r.ld.holes || follows && b.BaseOffset() > r.next

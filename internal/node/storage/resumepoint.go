@@ -16,6 +16,9 @@ import (
 // A resume point is a place in a segment up to which the records, the indexes and the leader epochs are on disk. Its
 // file also holds the producer state there, so recovery reads that segment only from the point on.
 //
+// The log's WriteBehind raises it (raisepoint.go). The journal's checkpoints could not, because they never see the logs
+// of topics without syncs, and leave out the indexes whenever the journal fills quickly.
+//
 // It is only a hint, and says nothing about other segments. The recovery point does not move with it, so other programs
 // recover as they always have. A point must be gone before anything below it is cut or rewritten:
 //
@@ -100,7 +103,8 @@ func (ld *loader) loadResumePoint(files []fs.DirEntry) error {
 		return err
 	}
 	if p != nil && ld.isOvertaken(p) {
-		// Only a truncation could make its segment change again, and that syncs the directory.
+		// The removal needs no sync. The point could mislead a recovery only after its segment has changed again, which
+		// takes a truncation, and a truncation syncs the directory.
 		return vfs.RemoveHint(l.fs, filepath.Join(ld.o.Dir, ResumePointFile))
 	}
 	doubt, err := ld.findDoubt(p)
@@ -116,7 +120,8 @@ func (ld *loader) loadResumePoint(files []fs.DirEntry) error {
 	return nil
 }
 
-// isOvertaken reports whether the point lies before all segments that are active or may be torn.
+// isOvertaken reports whether the point is of no more use, because it lies before all segments that are active or may
+// be torn.
 func (ld *loader) isOvertaken(p *resumePoint) bool {
 	first := min(ld.firstUnsafe(), len(ld.segments)-1)
 	return first >= 0 && p.Next <= ld.segments[first].BaseOffset()
@@ -164,7 +169,8 @@ func (ld *loader) findStart(s *segment.Segment, unsafe bool) segment.Mark {
 // SkippedBytes is how much reading the resume point has spared the recovery of this log.
 func (l *Log) SkippedBytes() int64 { return l.skippedBytes }
 
-// noteSkippedHoles looks for missing offsets in the batches that recovery has skipped.
+// noteSkippedHoles looks for missing offsets in the batches that the resume point has let recovery skip. They would
+// show that the log is compacted; see endsAtGap.
 func (ld *loader) noteSkippedHoles() error {
 	if ld.l.skippedBytes == 0 || ld.holes {
 		return nil
@@ -213,8 +219,9 @@ func (ps *Producers) loadPointLocked(p *resumePoint) {
 	ps.snapshots.loaded = p.Next
 }
 
-// skipToPointLocked takes the state from an offset to the resume point, unless that lies beyond end. It returns the
-// offset reached. Without it, the truncation that often follows a crash would read the whole segment after all.
+// skipToPointLocked advances the producer state from an offset to the resume point, unless that lies beyond end, and
+// returns the offset reached. A follower often truncates right after a crash, and would otherwise read the whole
+// segment that its recovery has skipped.
 func (ps *Producers) skipToPointLocked(from, end int64) (int64, error) {
 	mark := ps.flusher.resumeMark.Load()
 	if mark == nil || mark.Next <= from || mark.Next > end || !ps.completeLocked() {

@@ -39,9 +39,9 @@ func (l *Log) maybeRollLocked(in *incoming) error {
 	if why == "" {
 		return nil
 	}
-	// A follower may get a first offset above the log end (its leader has holes
-	// from compaction). The hole then lies within the new segment: a hole between
-	// segments is what a power cut leaves, see recoverSegment.
+	// A follower may get a first offset above its log end, because compaction has left a gap on the leader. The new
+	// segment still starts at the log end, so that the gap lies within it. Recovery would take a gap between two
+	// segments for a lost tail; see endsAtGap.
 	base := l.draft.logEnd
 	if in.last-base > math.MaxInt32 {
 		base = in.first
@@ -94,9 +94,9 @@ func (l *Log) rollIf(why string, due func(*view) (bool, error)) error {
 // rollForRetention is the reason of a roll whose old segment has expired.
 const rollForRetention = "retention"
 
-// rollLocked starts a new segment at base (>= logEnd). An empty active segment
-// that already starts there stays; one that starts lower is kept too, as
-// Kafka does. The old one is flushed by the next Tick.
+// rollLocked starts a new segment at base, which is not below the log end. It does nothing if the active segment is
+// empty and starts there. An empty one that starts lower is kept as a closed segment, as in Kafka. The next Tick
+// flushes the old segment.
 func (l *Log) rollLocked(base int64, why string) error {
 	v := &l.draft
 	old := v.active()

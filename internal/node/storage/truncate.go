@@ -23,15 +23,16 @@ import (
 // one, because a follower completes a shorter log by fetching but never fills a gap. It finds its position with a verified walk
 // before it changes anything, since a damaged length or offset would make it remove committed records.
 
-// Truncate removes every batch that holds offset to or a later one, and
-// reports whether there were any. When the log starts above to it is emptied
-// and starts there. A truncation within the prefix of a tiered log empties it at its log start.
+// Truncate removes every batch that holds offset to or a later one, and reports whether there were any. If the log
+// starts above that offset, it is emptied and starts there. A truncation within the remote prefix of a tiered log
+// empties it at its log start. The caller must ensure that nothing is appended meanwhile.
 //
-// The truncation is durable when Truncate returns, and so are a recovery point and a
-// log start that fell with it; on a full disk, before the next append. The caller sees to it that nothing is
-// appended meanwhile. An error leaves the log unusable until it is opened
-// again, except for a *CorruptError about damage that hides the position: then
-// nothing has changed, and the call succeeds after the repair. A Transient error has changed nothing either.
+// When Truncate returns, the truncation is durable, and so are a recovery point and a log start that have fallen with
+// it. On a full disk, they become durable before the next append instead.
+//
+// An error leaves the log unusable until it is opened again, with two exceptions that change nothing: a Transient
+// error, and a *CorruptError about damage that hides the position. After the latter, the call succeeds once the damage
+// is repaired.
 func (l *Log) Truncate(to int64) (bool, error) {
 	if to < 0 {
 		return false, fmt.Errorf("%s: truncation offset %d is below 0", l.name, to)
@@ -45,15 +46,17 @@ func (l *Log) RestartAt(at int64) error {
 	return err
 }
 
-// truncate ends the log at an offset, or with all restarts it there, and syncs that.
+// truncate ends the log at an offset, and syncs that. If all is set, it removes every record and restarts the log
+// there.
 func (l *Log) truncate(end int64, all bool) (bool, error) {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	defer l.beginCritical()()
 	if all || end < l.LogEnd() {
-		l.journal.barred.Store(true)
-		defer l.journal.barred.Store(false)
-		if err := l.leaveJournalHeld(never); err != nil {
+		// A replay of the journal must not bring the removed records back; see journalState.
+		l.journal.isTruncating.Store(true)
+		defer l.journal.isTruncating.Store(false)
+		if err := l.syncAndVoidHeld(never); err != nil {
 			return false, err
 		}
 	}
@@ -61,7 +64,9 @@ func (l *Log) truncate(end int64, all bool) (bool, error) {
 	if done, err := l.truncateHeld(end, all); err != nil || !done {
 		return done, err
 	}
-	needsStart := l.prefix.Tiered() // the name of its first segment does not show its start
+	// The first local segment of a tiered log does not show where the log starts, so a start that has risen must be
+	// stored too.
+	needsStart := l.prefix.Tiered()
 	l.checkpointsHigh = l.checkpointsHigh || l.flusher.recovery.Load() < before || l.StoredLogStart() < startBefore ||
 		(needsStart && l.StoredLogStart() > startBefore)
 	l.truncationUnsynced.Store(true)
@@ -115,8 +120,9 @@ func (l *Log) syncTruncationHeld() error {
 
 // storeEpochsHeld updates the epoch file of a log that is synced up to end.
 //
-// An emptied log needs that. After a crash, the audit would take the old epochs for
-// those of lost segments. Storing the log start would prevent that too, but costs time for every log of the directory.
+// A log that was emptied needs that, because after a crash the audit would take its old epochs for those of lost
+// segments. Storing the log start would prevent that too, but its checkpoint lists every log of the directory, and so
+// takes longer.
 func (l *Log) storeEpochsHeld(end int64) error {
 	l.mu.Lock()
 	_, isNew := l.identity.unsyncedLocked()
@@ -190,8 +196,8 @@ func (l *Log) failLocked(op string, err error) error {
 	return err
 }
 
-// endAtLocked makes end the log end, with the first keep segments or, if that is none, a new one. size bytes of
-// the last one stay.
+// endAtLocked makes end the log end. It keeps the first keep segments, and size bytes of the last of those. If keep is
+// 0, it creates an empty segment instead.
 func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	v := &l.draft
 	removedFrom := end

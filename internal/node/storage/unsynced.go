@@ -28,7 +28,8 @@ func (ld *loader) findSyncedEnd() int64 {
 	return end
 }
 
-// markUnsynced follows the recovery of a segment that may be torn.
+// markUnsynced follows the recovery of a segment that may be torn. It marks the batches that are not known to be on
+// disk, so that they are written again.
 func (ld *loader) markUnsynced(r *replay, from segment.Mark) {
 	if r.unsyncedPos < 0 && r.next > max(ld.past.RecoveryPoint, from.Next) {
 		r.unsyncedPos = r.segment.Size() // the records are on disk, but their index entries may not be
@@ -37,14 +38,17 @@ func (ld *loader) markUnsynced(r *replay, from segment.Mark) {
 		return
 	}
 	r.segment.MarkUnsynced(r.unsyncedPos)
-	ld.l.epochs.Replace(ld.l.epochs.History()) // CloseAll overwrites the file in place
-	// What the journal holds is safe until its checkpoint, whose flush writes it again.
+	// The epoch file is in doubt too, because CloseAll overwrites it in place. This makes the next flush write it
+	// again.
+	ld.l.epochs.Replace(ld.l.epochs.History())
+	// Records that the journal holds need no hurry. They are safe until its checkpoint, whose flush writes them again.
 	if r.next > ld.past.SyncedEnd {
 		ld.l.awaitsRewrite.Store(true)
 	}
 }
 
-// markRollUnsynced marks what a roll at the recovery point has written, because it may have followed the last flush.
+// markRollUnsynced handles a roll exactly at the recovery point, which may have happened after the last flush. It marks
+// what such a roll writes: a producer snapshot, and the last entry in the time index of the segment before.
 func (ld *loader) markRollUnsynced() error {
 	l, point, i := ld.l, ld.past.RecoveryPoint, ld.firstUnsafe()
 	if i == len(ld.segments) || ld.segments[i].BaseOffset() != point {

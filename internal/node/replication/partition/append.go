@@ -24,7 +24,8 @@ type AppendRequest struct {
 	// Records is one record batch v2, or a message set before Produce v3. It is
 	// patched in place and must stay untouched until AppendAsLeader returns.
 	Records []byte
-	Version int16 // of Produce; coordinators use the highest
+	// Version is that of the Produce request. Coordinators use the highest.
+	Version int16
 	Acks    Acks
 	Origin  producer.Origin
 	Guard   producer.Guard
@@ -43,12 +44,13 @@ type AppendRequest struct {
 	InEpoch *int32
 	// Client names the producer if its batch has to wait for memory to be decompressed.
 	Client string
-	// Wanted, if set, ends a long wait behind the topic's other batches.
+	// Wanted, if set, ends the wait for a turn to check the batch, which can be long if the topic's other batches are
+	// costly to decompress.
 	Wanted context.Context
 	// Inspector, if set, sees the records and may refuse them.
 	Inspector batch.Inspector
-	// Commits, if set, gets the wait for the batch's commit. Unlike with a later WaitCommitted, the leader cannot
-	// change in between.
+	// Commits, if set, gets a wait for the batch's commit. A later WaitCommitted would fail if the leader changed in
+	// between, although the write may still succeed.
 	Commits *CommitGroup
 }
 
@@ -60,10 +62,12 @@ type Appended struct {
 	Commit *Commit
 }
 
-// AppendAsLeader validates the batch by the topic's rules and appends it.
-// Errors: *NotLeaderError, *NotEnoughReplicasError, those of the Gate, the Inspector and Wanted,
-// *batch.InvalidRecordError, *batch.CorruptError, producer and storage errors. Nothing is appended with an
-// error.
+// AppendAsLeader validates a batch by the topic's rules, appends it, and starts its sync, unless q.CallerStartsSync is
+// set. It does not wait for the commit. Only with AcksLeader does it wait for the sync.
+//
+// The error is a *NotLeaderError, *NotEnoughReplicasError, *batch.InvalidRecordError or *batch.CorruptError, or comes
+// from the Gate, the Inspector, Wanted, or packages producer and storage. Nothing has been appended then, unless it is
+// the error of that sync.
 func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
 	if err := r.CheckLeading(); err != nil {
 		return Appended{}, err
@@ -84,8 +88,8 @@ func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
 	return out, nil
 }
 
-// StartVerification begins the verification of a transactional batch; see
-// storage.Producers.StartVerification. *NotLeaderError where it cannot be appended.
+// StartVerification begins the verification of a transactional batch; see storage.Producers.StartVerification. It
+// returns a *NotLeaderError unless the replica leads.
 func (r *Replica) StartVerification(id int64, sequence int32, epoch int16, epochBump bool) (producer.Guard, error) {
 	if err := r.CheckLeading(); err != nil {
 		return producer.NoGuard, err
@@ -112,6 +116,8 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 			return Appended{}, err
 		}
 	}
+	// The log returns an inspector's refusal only after its check for duplicates, so that the retry of a stored batch
+	// still succeeds.
 	var refusal error
 	if q.Inspector != nil {
 		refusal = q.Inspector.Refusal()
@@ -119,7 +125,8 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	a, err := r.Log().Append(checked.Batch, storage.Append{
 		LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified,
 		AfterGap: q.AfterGap, Refusal: refusal,
-		DeferSync: q.Acks != AcksLeader, // that response waits for no commit, which would cover the sync
+		// With AcksLeader the response waits for no commit, so the append itself must wait for the sync.
+		DeferSync: q.Acks != AcksLeader,
 	})
 	if err == nil && a.Duplicate {
 		err = r.checkGate(Write{ProducerID: checked.Batch.ProducerID(), Duplicate: true, Original: a.LastOffset})
@@ -135,7 +142,8 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 			r.stats.Recompressed.Add(1)
 		}
 	}
-	if !q.CallerStartsSync { // for a duplicate too: the sync of its original may have failed
+	// A duplicate starts a sync too, because that of its original may have failed.
+	if !q.CallerStartsSync {
 		r.StartSyncAndNotify()
 	}
 	out := Appended{Appended: a, LeaderEpoch: s.LeaderEpoch}
@@ -226,8 +234,8 @@ func (r *Replica) StartSyncAndNotify() {
 // NotifyWatchers wakes the fetches that wait for records of this replica.
 func (r *Replica) NotifyWatchers() { r.notify(Readable) }
 
-// NoteAppended tells the core about the log's new end. The end is read under mu, so
-// that concurrent appends report it in order.
+// NoteAppended tells package isr about the log's new end. It reads that end under mu, so that concurrent appends report
+// it in order.
 func (r *Replica) NoteAppended() {
 	r.mu.Lock()
 	r.advanceLocked()
@@ -248,7 +256,8 @@ func (r *Replica) advanceLocked() bool {
 	return moved
 }
 
-// CommitFlushed lets a leader count the records that others have flushed. The owner calls it for logs that have changed.
+// CommitFlushed raises a leader's high watermark over records that were synced without the Syncer, such as by a
+// checkpoint or by the log's Tick. The owner calls it for logs that have changed.
 func (r *Replica) CommitFlushed() {
 	if r.Log().FlushesEveryRecord() && r.status.Load().Leading {
 		r.NoteAppended()

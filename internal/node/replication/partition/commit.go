@@ -7,9 +7,11 @@ import (
 
 // CommitGroup lets one goroutine wait for the commits of several appends. The zero value is ready.
 type CommitGroup struct {
-	Owner any // see FailWaitsOf
+	// Owner identifies the connection that waits, so that FailWaitsOf can end all its waits. It may be nil.
+	Owner any
 
-	// undecided is the number of commits without an outcome, less one after Seal: only then can it become negative.
+	// undecided is the number of commits without an outcome, and Seal subtracts one more. The call that makes it
+	// negative closes done. So an early commit cannot close it while the request is still appending.
 	undecided atomic.Int32
 	done      chan struct{} // nil until the first commit is added
 }
@@ -29,7 +31,9 @@ func (g *CommitGroup) countDown() {
 	}
 }
 
-// addWait returns nil if the records of a are committed already. The caller holds role, and leads in a's epoch.
+// addWait adds a wait for the records of an append to a group. It returns nil if they are committed already, and a
+// Commit that has failed if the ISR has become too small since. The caller holds role, and the replica leads in the
+// append's epoch.
 func (r *Replica) addWait(g *CommitGroup, a Appended) *Commit {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -76,8 +80,8 @@ func (c *Commit) Decided() bool { return c.decided.Load() }
 // *NotEnoughReplicasError or the error of a failed sync.
 func (c *Commit) Err() error { return c.err }
 
-// WaitCommitted returns nil when the records of a are committed already, else
-// what to wait for. The caller gives up with Forget.
+// WaitCommitted returns a Commit to wait for, or nil if the records of an append are committed already. It does not
+// block. A caller that stops waiting must call Forget.
 func (r *Replica) WaitCommitted(a Appended) (*Commit, error) {
 	r.role.RLock()
 	defer r.role.RUnlock()
@@ -93,7 +97,7 @@ func (r *Replica) WaitCommitted(a Appended) (*Commit, error) {
 	return c, nil
 }
 
-// Forget ends a wait early (the producer's timeout has passed).
+// Forget drops a Commit whose caller has stopped waiting, as after a timeout. Its records stay in the log.
 func (r *Replica) Forget(c *Commit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -101,7 +105,8 @@ func (r *Replica) Forget(c *Commit) {
 	r.mu.former.remove(c)
 }
 
-// commitQueue is a heap by offset.
+// commitQueue is a heap of commits with the lowest offset first. They do not arrive in that order, because appends run
+// concurrently and a retry waits for the offset of its original.
 type commitQueue []*Commit
 
 func (q commitQueue) Len() int           { return len(q) }

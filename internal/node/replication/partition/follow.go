@@ -8,7 +8,7 @@ import (
 	"weir/internal/node/storage/producer"
 )
 
-// Place is where a follower's log stands.
+// Place is the position from which a follower fetches.
 type Place struct {
 	Offset    int64 // the log's end: what to fetch next
 	LastEpoch int32 // leader epoch of the record before it, None when unknown
@@ -54,8 +54,8 @@ func (r *Replica) DropUnprovenStart(leaderEpoch int32) (Place, error) {
 	})
 }
 
-// following does something with the log of a replica that follows in leaderEpoch, with
-// role read-held, so that the replica cannot become leader in the middle of it.
+// following calls f with the log of a replica that follows in leaderEpoch, and returns where to fetch from. It holds
+// role for reading, so that the replica cannot become the leader meanwhile.
 func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at Place, err error) {
 	r.role.RLock()
 	if err = r.followsLocked(leaderEpoch); err == nil {
@@ -72,11 +72,14 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 	return at, nil
 }
 
-// AppendAsFollower appends what the leader sent, takes over its high watermark
-// as far as the log reaches, and requests its log start, which takes effect with
-// CommitLogStart. *EpochError when the replica's role has changed since; storage errors.
-// Both offsets are also taken if the records do not fit, since a higher log start is what frees a follower's disk.
-// The caller must not fetch while the log reports AwaitsFlush; see SyncAll.
+// AppendAsFollower appends what the leader has sent, and does not sync it. The caller must not fetch while the log
+// reports AwaitsFlush; see SyncAll.
+//
+// It also takes over the leader's high watermark, as far as the log reaches, and requests the leader's log start, which
+// takes effect with CommitLogStart. It does both even if the disk is too full for the records, since a higher log start
+// is what frees a follower's disk.
+//
+// The error is an *EpochError if the replica's role has changed, or comes from package storage.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
 		r.leaderStart.Store(q.LogStart)
@@ -158,8 +161,8 @@ func (r *Replica) appendFetched(log *storage.Log, q FollowerAppend) error {
 	return nil
 }
 
-// fit is the length of the longest prefix of whole batches within limit; at least
-// the first batch, all of a cut one at the end.
+// fit returns the length of the longest run of whole batches at the start of raw that is within limit. The first batch
+// counts even if it is larger. If that batch is cut, fit returns all of raw, and the append leaves it out.
 func fit(raw []byte, limit int) int {
 	if len(raw) <= limit {
 		return len(raw)
@@ -178,12 +181,10 @@ func fit(raw []byte, limit int) int {
 	return n
 }
 
-// TruncateToLeader cuts the log to where it agrees with the leader's, which says
-// that the epoch end.Epoch, the last that it shares with us, ended at
-// end.EndOffset there (KIP-101, KIP-595).
-// A reply about an epoch that this log does not know leaves a guess, which the
-// next fetch corrects. lost is how many committed records, as far as this replica
-// knew, went with it: not zero only after an unclean election.
+// TruncateToLeader cuts the log to where it agrees with the leader's (KIP-101, KIP-595). end is the leader's response:
+// the last epoch that both logs may share, and where that ends in the leader's log. If this log does not know that
+// epoch, the cut is a guess, which the next fetch corrects. lost counts the removed records that this replica knew to
+// be committed, which is zero except after an unclean election.
 func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd, leaderStart int64) (at Place, lost int64, err error) {
 	return r.cut(leaderEpoch, func(log *storage.Log) error {
 		to := min(end.EndOffset, log.LogEnd())
@@ -266,7 +267,7 @@ func (r *Replica) followsLocked(leaderEpoch int32) error {
 	return nil
 }
 
-// Place is where the log stands.
+// Place returns the position from which the replica would fetch.
 func (r *Replica) Place() Place {
 	log := r.Log()
 	epoch, ok := log.LatestEpoch()

@@ -191,8 +191,9 @@ func hideDeleted(end storage.EpochEnd, asked int32, logStart int64) storage.Epoc
 	return end
 }
 
-// Fetched notes a follower's fetch; see isr.Leader.Fetched. It is called after
-// the fetch was validated by Read.
+// Fetched takes the offset of a follower's fetch as the confirmation of all records before it, which may commit them;
+// see isr.Leader.Fetched. Call it after Read has checked that the follower's log has not diverged. It reports whether
+// the fetch was accepted.
 func (r *Replica) Fetched(f isr.Fetch) bool {
 	r.mu.Lock()
 	l := r.mu.leader

@@ -1,34 +1,3 @@
-// Package partition is one replica of one partition on this broker: the log on
-// its disk (package storage) joined with the rules of leadership (package isr).
-//
-// A Replica is a leader, a follower, or neither yet; the cluster image says
-// which, through Lead and Follow. Around that are four walks, a file each:
-//
-//   - append.go: a producer's batches are validated and appended by the leader,
-//     and an acks=all producer waits until the high watermark has passed them;
-//   - read.go: consumers read below the high watermark (or the last stable
-//     offset), followers up to the log's end, and each follower's fetch moves
-//     the high watermark;
-//   - follow.go: a follower appends what the leader sent, and truncates to it;
-//   - offsets.go: offsets by time and by leader epoch, and deletion of records.
-//
-// A Gate can refuse writes: gate.go. Appends share their fsyncs: sync.go.
-// The writes that still wait at a planned change of leader get their result later: stepdown.go.
-// A leader may be unable to commit any: stall.go.
-//
-// A Replica has no goroutine and no timer. Who waits for something to change
-// registers a Watcher.
-//
-// # Locks
-//
-//	role   (RWMutex) read-held by an append, written by a change of role, so that
-//	       no append straddles one.
-//	mu     the isr core and those who wait for a commit.
-//	watch  the watchers.
-//
-// Order: role, then mu, then the log's own locks; watch last. Reads take none
-// of them on their way to the data: the log's offsets and the role are loaded
-// from immutable views.
 package partition
 
 import (
@@ -52,7 +21,7 @@ import (
 // has never had any.
 const None int32 = -1
 
-// Options is what a Replica is made of.
+// Options configures a Replica.
 type Options struct {
 	Topic   string
 	TopicID uuid.UUID
@@ -62,9 +31,9 @@ type Options struct {
 	Clock   clock.Clock
 	Buffers *batch.Pool // shared by all replicas
 	Syncer  *Syncer     // shared too; nil makes one for this replica
-	// Failed is told of errors of the log's disk or data, with no lock held.
+	// Failed is called for an error of the log's disk or data, with no lock held.
 	Failed func(r *Replica, err error)
-	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
+	// Due, if set, is called when an ISR change may be due, with no lock held.
 	Due func(r *Replica)
 	// Unsettled, if set, is called when the replica needs ISR checks, and not again before Relist. It must not block.
 	Unsettled func(r *Replica)
@@ -118,7 +87,7 @@ type Replica struct {
 	leaderStart atomic.Int64
 	// leaderCommitted is the high watermark in the last response of any leader, or -1.
 	leaderCommitted atomic.Int64
-	// syncRequests counts the requests that the Syncer has yet to serve.
+	// syncRequests counts the calls of Syncer.startSync that no finished sync has covered yet.
 	syncRequests atomic.Int64
 
 	// Whether replication throttles hold for this replica, as leader and as follower.
@@ -133,8 +102,8 @@ type Replica struct {
 		sync.Mutex
 		// Invariant: without a leader, waits is empty, so that only a leader's high watermark acknowledges a write.
 		leader *isr.Leader // nil unless this replica leads
-		waits  commitQueue
-		former commitQueue // see StepDown
+		waits  commitQueue // the writes that wait for the high watermark
+		former commitQueue // those of an earlier leadership; see StepDown
 
 		txnGaps map[int64]int64 // see NoteTransactionGap
 		listed  bool            // see Options.Unsettled
@@ -159,20 +128,20 @@ type Status struct {
 	EpochStart int64
 }
 
-// Watcher is told what has changed. Changed is called with locks held: it must
-// only take a note.
+// Watcher is notified when a replica changes. Changed is called with locks held, so it must not block or call the
+// replica.
 type Watcher interface {
 	Changed(r *Replica, n Change)
 }
 
-// Change is what has changed of a replica.
+// Change says what has changed in a replica.
 type Change uint8
 
 const (
-	// Readable: there may be more to read, for anybody, or the role is another.
+	// Readable means that any reader may find more records, or that the role has changed.
 	Readable Change = iota
-	// Committed: only the high watermark has moved, so there is more to read for
-	// consumers, but not for followers.
+	// Committed means that only the high watermark has moved, so there is more to read for consumers, but not for
+	// followers.
 	Committed
 )
 
@@ -252,7 +221,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	r.notify(Readable)
 }
 
-// take hands a newer partition epoch to the running leader; role is held.
+// take passes a newer partition epoch to the running leader. The caller holds role.
 func (r *Replica) take(a isr.Assignment, now time.Time) {
 	r.mu.Lock()
 	before := r.Log().HighWatermark()
@@ -271,7 +240,8 @@ func (r *Replica) take(a isr.Assignment, now time.Time) {
 	r.notifyExcept(unaffected)
 }
 
-// Follow makes this replica a follower of leader (None: of nobody for now).
+// Follow makes this replica a follower of leader, which is None while the partition has no leader. The writes that
+// still wait for their commit fail.
 func (r *Replica) Follow(leader, leaderEpoch, partitionEpoch int32) {
 	r.role.Lock()
 	defer r.role.Unlock()
@@ -295,8 +265,8 @@ func (r *Replica) followLocked(leader, leaderEpoch, partitionEpoch int32) {
 	r.mu.waits.failAll(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: leader, LeaderEpoch: leaderEpoch})
 }
 
-// Retire ends the replica's life here: the topic was deleted, the partition
-// moved away, or its directory failed. Those who wait are told err.
+// Retire ends the replica's life on this broker, because the topic was deleted, the partition has moved away, or its
+// directory has failed. The writes that still wait fail with err.
 func (r *Replica) Retire(err error) {
 	r.role.Lock()
 	defer r.role.Unlock()
@@ -496,8 +466,8 @@ func (r *Replica) notify(n Change) {
 	r.watch.Unlock()
 }
 
-// publishLocked carries the core's high watermark into the log, and answers
-// the producers that waited for it. mu is held.
+// publishLocked copies the high watermark from package isr to the log, where consumers see it, and decides the writes
+// that it has passed.
 func (r *Replica) publishLocked() {
 	hw := r.mu.leader.HighWatermark()
 	r.Log().SetHighWatermark(hw)
@@ -519,10 +489,10 @@ func (r *Replica) notEnoughLocked(after bool) error {
 	return e
 }
 
-// report passes errors of the disk on to the owner; others are the caller's
-// own business. No lock is held.
+// report passes errors of the disk or its data to Options.Failed, and ignores all others. No lock may be held.
 func (r *Replica) report(err error) {
-	if errors.As(err, new(*storage.GrowthError)) { // the owner has ordered it
+	// The owner has restricted that topic itself, so this says nothing new about the disk.
+	if errors.As(err, new(*storage.GrowthError)) {
 		return
 	}
 	var disk *storage.DiskError

@@ -17,7 +17,8 @@ func (r *Replica) Relist() {
 	r.unlockChanged()
 }
 
-// unlockChanged releases mu after the leader's state may have changed.
+// unlockChanged releases mu after the leader's state may have changed. It first calls Options.Unsettled if the replica
+// now needs ISR checks.
 func (r *Replica) unlockChanged() {
 	if r.mu.leader == nil {
 		invariant.Check(len(r.mu.waits) == 0, "%s: writes wait at a replica that does not lead", r)

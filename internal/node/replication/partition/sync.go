@@ -12,27 +12,33 @@ import (
 	"weir/internal/node/storage/journal"
 )
 
-// In a synced log, only an append with AcksLeader waits for its sync. Otherwise a leader leaves that to the
-// Syncer, and holds back the high watermark. A follower calls SyncAll before it fetches again, because a fetch
-// acknowledges its log.
+// This file decides when and how the logs of replicas are synced; the package comment says what the syncs are for. A
+// leader starts its sync in the background, with the Syncer. A follower waits for its own, with SyncAll. Each log takes
+// one of three ways:
 //
-// Logs with little to sync share a round of their directory's journal. The others sync their own files beside it.
-// A journal that fills faster than its disk can empty it postpones the heaviest topics. Wherever many logs wait, their
-// topics take turns, and a follower leaves them to the Syncer, so that it can fetch its other partitions meanwhile.
+//   - Together: with little to sync, it shares a round of its directory's journal with the other logs that wait.
+//   - Apart: with much to sync, or if the journal declines it, it syncs its own files.
+//   - Postponed: if the journal fills faster than its disk can empty it, the heaviest topics wait and try again.
+//
+// Wherever many logs wait, their topics take turns. A follower leaves long waits to the Syncer, so that it can fetch
+// its other partitions meanwhile.
 
-// maxSyncs limits the goroutines that sync single logs, for a log directory or a fetcher. More would only wait.
+// maxSyncs limits the goroutines that sync logs apart, for one log directory or one fetcher. Any more would only wait
+// for the journal's own limit.
 const maxSyncs = journal.MaxOwnSyncs
 
 const (
-	// maxAwaitedSyncs is the most logs that a journal may decline before SyncAll stops waiting for them.
+	// maxAwaitedSyncs is the most logs that SyncAll syncs itself after a journal has declined them. If there are more,
+	// it leaves them all to the Syncer.
 	maxAwaitedSyncs = 4 * maxSyncs
-	// postponeFor is the pause before postponed logs are offered again, in which the checkpoint has the disk.
+	// postponeFor is the pause before postponed logs are offered again. It leaves the disk to the checkpoint.
 	postponeFor = 25 * time.Millisecond
 )
 
-// Syncer syncs the logs of leaders in the background. The zero value is ready, and an idle one has no goroutine.
+// Syncer syncs logs in the background. The zero value is ready, and an idle one has no goroutine. A replica is in at
+// most one of its queues, or with one of its workers; see startSync.
 type Syncer struct {
-	// Delay, if set, is called before each sync with no lock held. A simulated disk takes no time without it.
+	// Delay, if set, is called before each sync with no lock held. The simulation uses it to make a sync take time.
 	Delay func()
 
 	mu        sync.Mutex
@@ -41,29 +47,32 @@ type Syncer struct {
 	apart     map[string]*apartQueue // by log directory, so that a hung disk does not hold up the others
 }
 
-// syncQueue is guarded by Syncer.mu.
+// syncQueue holds the replicas that wait for a round of one journal. It is guarded by Syncer.mu.
 type syncQueue struct {
 	waiting   []*Replica
 	hasWorker bool
 }
 
-// apartQueue is guarded by Syncer.mu.
+// apartQueue holds the replicas of one directory that wait to sync their own files. It is guarded by Syncer.mu.
 type apartQueue struct {
 	waiting topicQueue
 	workers int
 }
 
-// startSync has everything synced that r holds now. Requests that arrive during a sync share the next one.
+// startSync starts a sync of all the records that r has now, and does not wait for it. Only the first request queues
+// the replica. Later ones are counted, and finish queues it again for those that the sync has not covered. So all the
+// requests that arrive during one sync share the next.
 func (s *Syncer) startSync(r *Replica) {
 	if r.syncRequests.Add(1) == 1 {
-		s.enqueue(r)
+		s.queueSync(r)
 	}
 }
 
-func (s *Syncer) enqueue(r *Replica) {
+// queueSync queues a replica for a round or for a sync of its own, and starts a worker if that queue needs one.
+func (s *Syncer) queueSync(r *Replica) {
 	j := r.Log().ChooseJournal()
 	if j == nil {
-		s.enqueueApart(r)
+		s.queueOwnSync(r)
 		return
 	}
 	s.mu.Lock()
@@ -72,11 +81,11 @@ func (s *Syncer) enqueue(r *Replica) {
 	q.waiting = append(q.waiting, r)
 	if !q.hasWorker {
 		q.hasWorker = true
-		clock.Go(r.clock, func() { s.runTogether(q, j) })
+		clock.Go(r.clock, func() { s.runRounds(q, j) })
 	}
 }
 
-func (s *Syncer) enqueuePostponed(r *Replica, j *journal.Journal) {
+func (s *Syncer) queuePostponed(r *Replica, j *journal.Journal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q := findQueue(&s.postponed, j)
@@ -87,7 +96,7 @@ func (s *Syncer) enqueuePostponed(r *Replica, j *journal.Journal) {
 	}
 }
 
-func (s *Syncer) enqueueApart(r *Replica) {
+func (s *Syncer) queueOwnSync(r *Replica) {
 	dir := filepath.Dir(r.Log().Dir())
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,7 +104,7 @@ func (s *Syncer) enqueueApart(r *Replica) {
 	q.waiting.push(r)
 	if q.workers < maxSyncs {
 		q.workers++
-		clock.Go(r.clock, func() { s.runApart(q) })
+		clock.Go(r.clock, func() { s.runOwnSyncs(q) })
 	}
 }
 
@@ -109,17 +118,19 @@ func findQueue[K comparable, Q any](queues *map[K]*Q, key K) *Q {
 	return (*queues)[key]
 }
 
-func (s *Syncer) runTogether(q *syncQueue, j *journal.Journal) {
+// runRounds is the worker of a journal's queue. Each round takes all the replicas that have arrived during the one
+// before.
+func (s *Syncer) runRounds(q *syncQueue, j *journal.Journal) {
 	for replicas := s.takeAll(q, nil); len(replicas) > 0; replicas = s.takeAll(q, nil) {
 		sharing, inPlace := claimInPlace(replicas)
 		for _, r := range inPlace {
-			s.enqueueApart(r)
+			s.queueOwnSync(r)
 		}
 		if len(sharing) == 0 {
 			continue
 		}
-		for _, r := range s.offer(j, sharing, journal.FirstTry) {
-			s.enqueuePostponed(r, j)
+		for _, r := range s.syncInRound(j, sharing, journal.FirstTry) {
+			s.queuePostponed(r, j)
 		}
 	}
 }
@@ -138,16 +149,19 @@ func claimInPlace(replicas []*Replica) (sharing, inPlace []*Replica) {
 	return sharing, inPlace
 }
 
-// runPostponed keeps the order of each topic's replicas, so that none waits for ever.
+// runPostponed is the worker that offers postponed replicas again. It keeps the order of each topic's replicas, so that
+// none waits forever.
 func (s *Syncer) runPostponed(q *syncQueue, j *journal.Journal) {
 	for replicas := s.takeAll(q, nil); len(replicas) > 0; replicas = s.takeAll(q, replicas) {
 		clock.Sleep(context.Background(), replicas[0].clock, postponeFor)
-		replicas = s.offer(j, interleaveTopics(replicas), journal.Retry)
+		replicas = s.syncInRound(j, interleaveTopics(replicas), journal.Retry)
 	}
 }
 
-// offer syncs queued replicas through a journal, or queues them for syncs of their own. It returns the postponed ones.
-func (s *Syncer) offer(j *journal.Journal, replicas []*Replica, turn journal.Turn) (postponed []*Replica) {
+// syncInRound syncs replicas through a journal, and returns those that it has postponed. Those that it declines are
+// queued for syncs of their own.
+func (s *Syncer) syncInRound(j *journal.Journal, replicas []*Replica, turn journal.Turn) (postponed []*Replica) {
+	// The requests are counted before the sync reads the log ends, so each one that is counted is covered.
 	covered := make([]int64, len(replicas))
 	for i, r := range replicas {
 		covered[i] = r.syncRequests.Load()
@@ -157,7 +171,7 @@ func (s *Syncer) offer(j *journal.Journal, replicas []*Replica, turn journal.Tur
 		case roundSynced:
 			s.finish(replicas[i], covered[i])
 		case roundDeclined:
-			s.enqueueApart(replicas[i])
+			s.queueOwnSync(replicas[i])
 		case roundPostponed:
 			postponed = append(postponed, replicas[i])
 		}
@@ -165,7 +179,7 @@ func (s *Syncer) offer(j *journal.Journal, replicas []*Replica, turn journal.Tur
 	return postponed
 }
 
-func (s *Syncer) runApart(q *apartQueue) {
+func (s *Syncer) runOwnSyncs(q *apartQueue) {
 	for r := s.takeNext(q); r != nil; r = s.takeNext(q) {
 		covered := r.syncRequests.Load()
 		r.syncApart()
@@ -176,7 +190,7 @@ func (s *Syncer) runApart(q *apartQueue) {
 // finish queues a replica again if more requests have come than a sync has covered.
 func (s *Syncer) finish(r *Replica, covered int64) {
 	if r.syncRequests.Add(-covered) > 0 {
-		s.enqueue(r)
+		s.queueSync(r)
 	}
 }
 
@@ -201,8 +215,9 @@ func (s *Syncer) takeNext(q *apartQueue) *Replica {
 	return r
 }
 
-// SyncAll syncs the records of replicas side by side. Errors go to Options.Failed, and such a log still reports
-// AwaitsFlush. So does one that would have to wait long, until the Syncer has synced it.
+// SyncAll syncs the records of a follower's replicas in parallel, and waits for that. Afterwards a log still reports
+// AwaitsFlush in two cases: its sync has failed, which is reported to Options.Failed, or it would have had to wait long
+// and was left to the Syncer.
 func SyncAll(c clock.Clock, replicas []*Replica) {
 	type group struct {
 		journal  *journal.Journal
@@ -295,7 +310,8 @@ func (s *Syncer) pause() {
 	}
 }
 
-// syncApart does not hold role, so a hung disk does not keep the replica from giving up its leadership.
+// syncApart syncs the log's own files. It does not hold role, so a hung disk does not keep the replica from giving up
+// its leadership.
 func (r *Replica) syncApart() {
 	r.syncer.pause()
 	log := r.Log()
@@ -303,11 +319,13 @@ func (r *Replica) syncApart() {
 	r.endSync(log, end, log.SyncApart(end))
 }
 
-// endSync decides the commits that have waited for the sync of a log up to an offset.
+// endSync follows the sync of a log up to an offset. It raises the high watermark if the sync was all that it waited
+// for. If the sync has failed, all waiting writes fail with it.
 func (r *Replica) endSync(log *storage.Log, end int64, err error) {
 	r.mu.Lock()
 	moved := r.advanceLocked()
-	failed := err != nil && r.Log() == log // SwapLog closes a log once its copy is flushed
+	// An error of a log that SwapLog has replaced does not count, because its copy was flushed before it was closed.
+	failed := err != nil && r.Log() == log
 	if failed && log.CommitLimit() < end { // a checkpoint may have synced the records meanwhile
 		r.mu.waits.failAll(err)
 	}
@@ -320,7 +338,8 @@ func (r *Replica) endSync(log *storage.Log, end int64, err error) {
 	}
 }
 
-// applyCommitLimitLocked passes a leader's synced end to the core. It reports whether the high watermark has moved.
+// applyCommitLimitLocked tells package isr how far the leader's own log is durable. It reports whether the high
+// watermark has moved.
 func (r *Replica) applyCommitLimitLocked() bool {
 	return r.mu.leader.SetCommitLimit(r.Log().CommitLimit())
 }

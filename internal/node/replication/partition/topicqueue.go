@@ -7,7 +7,8 @@ type topicQueue struct {
 	waiting map[string][]*Replica
 }
 
-// markerTurn stands for the logs with a transaction marker, which take their turns like a topic of their own.
+// markerTurn is the key under which the logs with an unsynced transaction marker wait. They take their turns like one
+// more topic, so a marker does not wait behind all the partitions of its own.
 const markerTurn = ""
 
 func (q *topicQueue) push(r *Replica) {

@@ -14,8 +14,8 @@ import (
 	"weir/internal/node/storage/journal"
 )
 
-// checkJournals stops the start before it has changed anything, if a journal may be outdated. Find meets any other
-// error again, and takes only that directory offline.
+// checkJournals stops the start, before it has changed anything, if a journal may be outdated. It ignores other errors,
+// because Find meets them again and takes only that directory offline.
 func (s *Set) checkJournals() error {
 	var refusals []error
 	for _, d := range s.Dirs() {
@@ -139,7 +139,8 @@ func (d *Dir) awaitRetired() error {
 	return nil
 }
 
-// stopJournal precedes the abandoning of the logs, which a checkpoint would take for logs that were given up singly.
+// stopJournal must be called before the directory's logs are abandoned. Otherwise a running checkpoint would take them
+// for logs that were closed one by one, and would sync their files.
 func (d *Dir) stopJournal() {
 	if j := d.journal.Load(); j != nil {
 		j.Stop()

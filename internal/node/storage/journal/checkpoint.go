@@ -16,8 +16,9 @@ var ErrGivenUp = errors.New("the log has been given up")
 // Filled is signaled when a checkpoint is due before its time.
 func (j *Journal) Filled() <-chan struct{} { return j.filled }
 
-// Checkpoint flushes the logs of a file that is full or old, and releases it. One goroutine calls it, about once a
-// second and when Filled says so. After an error, the next call tries again.
+// Checkpoint syncs the logs of a file that is full or old, and then releases that file. Rounds go on meanwhile, in the
+// other file. One goroutine calls it, about once a second and when Filled says so. After an error, the next call tries
+// again.
 func (j *Journal) Checkpoint(ctx context.Context) error {
 	var due *plan
 	exists := false
@@ -39,7 +40,8 @@ func (j *Journal) Checkpoint(ctx context.Context) error {
 		return err
 	}
 	if due.isOld {
-		// The next start then needs no entry to know that these logs are synced.
+		// The released entries will no longer tell the next start how far these logs are synced, so the recovery points
+		// must.
 		if err := ignoreShortage(j.o.StoreRecoveryPoints()); err != nil {
 			return err
 		}
@@ -50,10 +52,13 @@ func (j *Journal) Checkpoint(ctx context.Context) error {
 // plan is the work that lets the other file be released.
 type plan struct {
 	members []member
-	// isOld is false for a file that has filled up quickly. Then only records are synced, and the file keeps its size.
+	// isOld means that the file is due by its age. The logs then sync all their files, and its bytes are erased. For a
+	// file that has filled up quickly, only the records are synced, and it keeps its size for the next generation.
 	isOld bool
 }
 
+// findDue returns the plan for the file that needs a checkpoint, or nil if none does. If that is the active file, the
+// two change places. The file is then held, so that no round makes it active again before it is released.
 func (w *writer) findDue() *plan {
 	isOld := func(f *file) bool { return !f.since.IsZero() && w.o.Clock.Now().Sub(f.since) >= w.o.Pace.Age }
 	if !w.other.isLive() && !isOld(w.other) {
@@ -76,7 +81,8 @@ func (f *file) listMembers() (members []member) {
 	return members
 }
 
-// flushMembers takes one log at a time, so that a round waits for at most one other sync, unless space runs short.
+// flushMembers syncs the logs of a plan. It takes one at a time, so that a round waits for at most one other sync. If
+// the active file fills too quickly for that, it takes several.
 func (j *Journal) flushMembers(ctx context.Context, c *plan) error {
 	defer j.beginPacing(len(c.members))()
 	for rest := c.members; len(rest) > 0; {
@@ -87,7 +93,8 @@ func (j *Journal) flushMembers(ctx context.Context, c *plan) error {
 		if j.pressed.Load() || j.isAhead(used, leadToHurry) {
 			n = min(len(rest), MaxOwnSyncs)
 		}
-		// The other files take several more syncs, and the log asks a later checkpoint for them.
+		// The indexes and snapshots take several more syncs, so a checkpoint that is behind skips them. The log then
+		// asks a later checkpoint for them.
 		all := c.isOld && !j.isAhead(used, leadToSkipIndexes)
 		errs := make([]error, n)
 		clock.All(j.o.Clock, n, n, func(i int) { errs[i] = j.flushMember(rest[i], all) })
@@ -105,7 +112,8 @@ func (j *Journal) flushMember(m member, all bool) error {
 	if !errors.Is(err, ErrGivenUp) {
 		return err
 	}
-	// The next start may open it again, and must then find what it has acknowledged.
+	// The log is closed, but the next start may open it again, and must then find the records that it has confirmed. So
+	// its files are synced by their paths.
 	name, _, _ := m.log.Describe()
 	folder := filepath.Join(j.o.Dir, name)
 	files := syncList{folders: []string{folder, j.o.Dir}}

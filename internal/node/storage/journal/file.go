@@ -19,7 +19,8 @@ const (
 // it, and each later write and sync walks through all blocks of its piece.
 const growthPiece = 16 << 10
 
-// file is one of the two. Only the goroutine that runs a round uses it.
+// file is one of the journal's two files. It is live from its first block until a checkpoint releases it, and each such
+// life is a generation. Only the goroutine that runs a round uses it.
 type file struct {
 	vfs.File
 	header
@@ -32,19 +33,19 @@ type file struct {
 	held     bool // a checkpoint is about to release it
 
 	members      map[Log]*member
-	order        []*member // so that a simulation repeats
+	order        []*member // the same members in a fixed order, so that a simulation repeats
 	declarations int32
 	topicBytes   map[string]int64 // of the copies; nil while the file is released
 }
 
-// member is a log with entries in a file.
+// member is a log with entries in a file. A checkpoint must sync it up to end before it releases that file.
 type member struct {
 	log      Log
 	end      int64
 	declared []declared
 }
 
-// declared is a declaration that is not void.
+// declared is a declaration that is not void. kindAt is the position of the byte that a void overwrites.
 type declared struct {
 	id     int32
 	base   int64
@@ -108,18 +109,21 @@ func (f *file) void(log Log, below int64) error {
 		}
 	}
 	m.declared = slices.DeleteFunc(m.declared, isVoid)
-	if len(m.declared) == 0 { // a truncation may follow
+	// A truncation may follow, after which the old end would lie beyond the log.
+	if len(m.declared) == 0 {
 		m.end = 0
 	}
 	return nil
 }
 
-// release makes a replay ignore the file. With erase its bytes go too, once it is synced again.
+// release overwrites the header, so that a replay ignores the file. With erase it also truncates the file, which the
+// round then syncs, so that no copy of a record remains.
 func (f *file) release(erase bool) error {
 	if err := f.write(header{}.appendTo(nil), 0); err != nil {
 		return err
 	}
-	// Otherwise a power cut could leave the old header without its blocks, which is what damage looks like.
+	// The new header must be durable before the blocks are erased or overwritten. Otherwise a power cut could leave the
+	// old header without its blocks, which looks like damage.
 	if err := f.sync(); err != nil {
 		return err
 	}

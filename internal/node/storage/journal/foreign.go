@@ -22,9 +22,9 @@ func isTornCopy(stored, want []byte) bool {
 	return true
 }
 
-// checkNoOtherBatch returns errMismatch if writing want at a position would change an intact batch. Other bytes are
-// damaged, or are old blocks that some file systems show after a power cut. It reads the file from its beginning,
-// because a replaced file has its batches elsewhere.
+// checkNoOtherBatch returns errMismatch if writing want at a position would change an intact batch. Any other bytes may
+// be overwritten: they are damaged, or are old blocks that some file systems show after a power cut. It reads the file
+// from its beginning, because in a file that was replaced no batch need begin at that position.
 func checkNoOtherBatch(f vfs.File, size, pos int64, want []byte) error {
 	const prefixLen = 17 // what batch.EntryLen needs
 	in := bufio.NewReader(io.NewSectionReader(f, 0, size))

@@ -26,7 +26,8 @@ const (
 	maxFraming = 512
 )
 
-// A declaration is voided by overwriting its kind, which needs no space. The CRC counts it as not void.
+// A declaration is voided by overwriting its kind in place, which also withdraws all entries that refer to it, and
+// needs no disk space. The CRC of its block is computed as if it were not void, so that stays valid.
 const (
 	kindDeclaration byte = 0x0f
 	kindVoid        byte = 0x70
@@ -38,8 +39,8 @@ func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.
 type header struct {
 	generation int64 // 0 in a file that is released
 	salt       [8]byte
-	before     int64
-	token      int64
+	before     int64 // the length of the other file when this generation began, which shows if that has lost its end
+	token      int64 // see guard.go
 }
 
 func (h header) appendTo(b []byte) []byte {
@@ -138,7 +139,9 @@ type record struct {
 	from, to int // its place in the block
 }
 
-// decodeFile reads the blocks of a file that is not released. It changes void kinds in raw.
+// decodeFile reads the blocks of a live file. It searches for the salt, so it also finds the blocks after an invalid
+// one. If one of those belongs to a later round, the invalid block had been synced, and the file is damaged. Otherwise
+// it is the torn end of the last round. Decoding changes the void kinds in raw back to kindDeclaration.
 func decodeFile(raw []byte, h header) content {
 	c := content{length: int64(headerLen), lastRound: int64(headerLen)}
 	byID := map[int32]*segmentCopy{}

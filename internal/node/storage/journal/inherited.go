@@ -10,17 +10,18 @@ import (
 	"weir/internal/common/protocol/uuid"
 )
 
-// After an unclean stop the files stay as they are, so the next start can replay them again. They take no more entries.
-// A log's replay stands in for it as a member of those files, so they are released like any others:
+// After an unclean stop, the journal inherits its two files. They stay as they are and take no more entries, so that
+// another crash can replay them again. Syncing all their logs at the start instead would delay it by a sync for each
+// log. In these files a replay is the member in each log's place, so they are released like any others:
 //
-//   - A checkpoint flushes the log, or the replay syncs the files itself if the log could not be opened.
+//   - A checkpoint flushes the log. If the log could not be opened, the replay syncs its files itself.
 //   - A void for the log also voids the copies of its replay.
 //   - A file is released when all of its members are flushed. A log that lacks the space for its records keeps it.
 //
-// What the start reads may be only in the page cache: the process may have died before its sync, or that sync may have
-// failed. Only a header, a void or the last round can be affected, because no round follows a failed one. Those patches
-// are written again and synced before anything else. While a full disk prevents that, the last round does not count as
-// durable, and every void waits.
+// What the start reads of these files may be only in the page cache, because the process may have died before its sync,
+// or that sync may have failed. No round follows a failed one, so this can affect only a header, a void or the last
+// round. Those parts, the patches, are written again and synced before anything else. While a full disk prevents that,
+// the last round does not count as durable, and every void waits.
 
 // patch is a part of a file that is to be written over itself.
 type patch struct {
@@ -36,7 +37,8 @@ type inherited struct {
 	patches  map[*file][]patch // nil once they are durable
 }
 
-// copyLastRound undoes what decoding has changed.
+// copyLastRound returns the bytes of the last round as they are in the file. Decoding has changed its void kinds, so
+// those are restored first.
 func (f *foundFile) copyLastRound() []byte {
 	for _, at := range f.voidsAt {
 		f.raw[at] = kindVoid
@@ -61,7 +63,8 @@ func (j *Journal) inherit(found []*foundFile, logs replays) (Synced, error) {
 			j.Retire(r)
 		}
 	}
-	j.addVoid(void{}) // voids nothing, but makes AwaitVoids wait for the patches
+	// This voids nothing, but it makes AwaitVoids run a round, which writes the patches.
+	j.addVoid(void{})
 	err := j.AwaitVoids()
 	if err != nil && (!isShortage(err) || j.Err() != nil) {
 		return nil, err
@@ -107,6 +110,7 @@ func (f *foundFile) listPatches() []patch {
 	return patches
 }
 
+// findEndBeforeLastRound returns how far the log is durable if the last round of the journal is not.
 func (r *replay) findEndBeforeLastRound(last *foundFile) int64 {
 	end := r.flushed
 	for _, c := range r.copies {
@@ -119,7 +123,8 @@ func (r *replay) findEndBeforeLastRound(last *foundFile) int64 {
 	return end
 }
 
-// writePatches begins each round. It also stores the guards, which the files may lack.
+// writePatches begins each round, and does nothing once the patches are durable. It also stores the token and the
+// guard, because one of them may be missing.
 func (w *writer) writePatches() error {
 	old := &w.j.old
 	if old.patches == nil { // only rounds change it
@@ -147,7 +152,7 @@ func (w *writer) writePatches() error {
 	return nil
 }
 
-// extend returns the voids together with those that they imply for replays.
+// extend returns the voids, and adds one for the replay of each log that has copies from the last run.
 func (old *inherited) extend(voids []void) []void {
 	old.mu.Lock()
 	defer old.mu.Unlock()
@@ -160,7 +165,7 @@ func (old *inherited) extend(voids []void) []void {
 	return all
 }
 
-// forget follows the retiring of a log, whose name a new one may take.
+// forget drops the replay of a log that is retired, so that a new log of the same name does not find it.
 func (old *inherited) forget(log Log) {
 	old.mu.Lock()
 	defer old.mu.Unlock()
@@ -186,7 +191,8 @@ type Replayed struct {
 	HasCopies bool
 	// Flushed is the offset up to which its own files are known to be synced. It has to write later records again.
 	Flushed int64
-	// End is that of the copies. A log that ends earlier must void them, before other records take their place.
+	// End is the offset after the last copy. A log that ends earlier must void the copies, before other records take
+	// their place.
 	End int64
 }
 
@@ -195,7 +201,9 @@ type Replayed struct {
 func (j *Journal) Recover(folder string, log Log, open func(Replayed) error) error {
 	r, isDoubtful := j.old.find(folder)
 	if r == nil {
-		return open(Replayed{HasCopies: isDoubtful}) // a copy that only seems void may come back
+		// Until the patches are durable, a void that the start has read may not be on disk, and its copies could come
+		// back.
+		return open(Replayed{HasCopies: isDoubtful})
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -219,7 +227,8 @@ func (j *Journal) Recover(folder string, log Log, open func(Replayed) error) err
 	return nil
 }
 
-// reportMismatch runs a step of the replay after Open has returned.
+// reportMismatch runs a step of the replay after Open has returned, and calls Options.Incomplete if that step finds
+// that the log does not fit its copies.
 func (r *replay) reportMismatch(step func() error) error {
 	if err := step(); err != nil || !r.mismatch || r.reported {
 		return err
@@ -262,8 +271,8 @@ func (j *Journal) ListUnfinished() (folders []string) {
 	return folders
 }
 
-// FlushInherited precedes the removal of the files, because a clean stop syncs only the logs that are open. Its chore
-// also waits for a round that is creating the files.
+// FlushInherited syncs the logs that have copies from the last run. It precedes the removal of the files, because a
+// clean stop syncs only the logs that are open. It also waits for a round that is creating the files.
 func (j *Journal) FlushInherited() error {
 	var members []member
 	err := j.runChore(func() error {

@@ -5,12 +5,14 @@ import (
 	"time"
 )
 
-// What the journal takes reaches the disk twice. So a log with a large tail rather syncs its own file, "in place". But
-// that takes a sync for each log, where a round takes one for all, and only a disk with syncs to spare can afford it.
+// What the journal takes reaches the disk twice. So a log with a large tail prefers to sync its own file, "in place".
+// But that takes a sync for each log, where a round takes one for all, and only a disk with syncs to spare can afford
+// it.
 //
-// No setting says how fast a disk is, and a cloud volume changes its speed. So each sync in place has an allowance of
-// time. What it leaves is saved, and what it takes beyond is a debt. While there is a debt, large tails share rounds.
-// The debt falls by a 32nd of the time that passes, which is all that a slow disk loses by being tried again.
+// No setting says how fast a disk is, and a cloud volume changes its speed. So the journal measures it, with an account
+// of time. Each sync in place has an allowance. A faster sync adds the difference to the account, and a slower one
+// takes it. While the account is in debt, large tails go to the rounds. The debt falls by a 32nd of the time that
+// passes, so the trials cost a slow disk no more than that share of its time.
 //
 // For example, four logs sync in place on a hard disk, and wait 25 ms on average. That is 76 ms beyond their
 // allowances, which keeps them in the rounds for about two seconds. On an SSD they take 1 ms, and stay in place.
@@ -25,7 +27,8 @@ const (
 	allowanceAlone = 16 * time.Millisecond
 
 	forgivenShare = 32
-	// These limits of an account are in allowances. Time alone raises it only enough for a trial.
+	// These limits of an account are counted in allowances. The passing of time raises it only to maxTrial, which is
+	// enough to try the disk again.
 	maxTrial, maxSavings, maxDebt = 4, 128, 32
 )
 
@@ -60,7 +63,8 @@ type account struct {
 	at      time.Time
 }
 
-// claim takes a deposit, so that a crowd cannot begin many syncs on the strength of a small balance.
+// claim reports whether the account allows a sync, and takes one allowance as a deposit. Without that, many logs could
+// begin their syncs at once on a small balance.
 func (a *account) claim(now time.Time, allowance time.Duration) bool {
 	forgiven := min(a.balance+now.Sub(a.at)/forgivenShare, maxTrial*allowance)
 	a.balance, a.at = max(a.balance, forgiven), now

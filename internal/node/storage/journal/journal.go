@@ -18,9 +18,11 @@ import (
 )
 
 const (
-	// defaultCheckpointBytes bounds a replay, and lets a checkpoint of many logs cover many records of each.
+	// defaultCheckpointBytes is the size at which a file is checkpointed. A larger file would take longer to replay,
+	// and a smaller one would let each sync of a checkpoint cover fewer records.
 	defaultCheckpointBytes = 32 << 20
-	// defaultCheckpointAge bounds how long the journal keeps a record that has left its log.
+	// defaultCheckpointAge is the age at which a file is checkpointed. It bounds how long the journal keeps a copy of a
+	// record that was deleted from its log.
 	defaultCheckpointAge = time.Minute
 	// MaxOwnSyncs is how many logs sync their own files at a time. More would not be faster, and everything else that
 	// needs the disk would wait behind them.
@@ -42,10 +44,11 @@ type Options struct {
 	Clock       clock.Clock
 	Rand        io.Reader
 	Logger      *slog.Logger
-	// Incomplete is called by Open unless there was a journal, and the logs get all that it held. For a log whose
-	// replay a full disk has delayed, the call comes before that log is opened.
+	// Incomplete is called if the logs may lack records that were durable: the journal is missing or damaged, or a log
+	// does not fit its copies. Open calls it, except for a log whose replay a full disk has delayed. That call comes
+	// before the log is opened.
 	Incomplete func() error
-	// RemoveDeleted, if set, is called by Open when a replay lacks space.
+	// RemoveDeleted, if set, is called by Open to free space when a replay lacks it.
 	RemoveDeleted func() error
 	// StoreRecoveryPoints is called when a checkpoint has flushed its logs.
 	StoreRecoveryPoints func() error
@@ -54,7 +57,8 @@ type Options struct {
 	Pace     Pace
 }
 
-// Pace fits checkpoints into the short runs of a simulation. A broker uses the zero value.
+// Pace scales the journal's thresholds down, so that the short runs of a simulation reach them. A broker uses the zero
+// value.
 type Pace struct {
 	Bytes     int64         // a checkpoint begins when a file holds this much
 	Age       time.Duration // or something this old
@@ -64,24 +68,26 @@ type Pace struct {
 
 func (o *Options) filePath(i int) string { return filepath.Join(o.Dir, fmt.Sprint(FilePrefix, i)) }
 
-// Log is what the journal needs of a log. A round calls it, except for Flush, so it must not wait for a round.
+// Log is what the journal needs of a log. All methods but Flush are called during a round, so they must not wait for
+// one.
 type Log interface {
 	// Describe returns the folder's name, the topic id, and whether those may not be on disk yet.
 	Describe() (folder string, topicID uuid.UUID, isNew bool)
-	// Classify returns the topic that the records count against, or "" if they must never be postponed. It also reports
-	// whether a transaction marker is among those that are not durable.
+	// Classify returns the topic whose share the records use up, or "" if they must never be postponed; see pacing.go.
+	// It also reports whether a transaction marker is among the records that are not durable.
 	Classify() (topic string, hasMarker bool)
 	// ReadTail fills in the records that are not durable. It reports false if the log has to sync them itself.
 	ReadTail(t *Tail) bool
 	// FindSynced returns the active segment, and the offset up to which the log has synced its own files.
 	FindSynced() (base, end int64, ok bool)
-	// MarkDurable says that the journal holds what ReadTail has returned.
+	// MarkDurable says that the tail which ReadTail has returned in this round is now synced in the journal.
 	MarkDurable(end int64)
-	// Flush syncs the log's own files up to an offset. Only with all does that include more than the records.
+	// Flush syncs the records in the log's own files up to an offset. If all is set, it also syncs the indexes, the
+	// snapshots and the leader epochs.
 	Flush(end int64, all bool) error
 }
 
-// Tail is the end of a log. Its slices are reused.
+// Tail is the records at the end of a log that are not durable yet. Its slices are reused.
 type Tail struct {
 	End   int64
 	Runs  []Run
@@ -91,8 +97,9 @@ type Tail struct {
 // Run is a part of a Tail that lies in one segment.
 type Run struct{ Base, Pos, Len int64 }
 
-// Journal serves one log directory. It is safe for concurrent use. It has no goroutine for rounds: a caller that finds
-// none running runs one, for everybody who waits.
+// Journal serves one log directory. It is safe for concurrent use. It has no goroutine for rounds. A caller adds its
+// work to the next round, and runs that round itself if none is running. So all the callers that arrive during one sync
+// share the next.
 type Journal struct {
 	o        Options
 	ownSyncs chan struct{}
@@ -104,21 +111,22 @@ type Journal struct {
 
 	waits, waited atomic.Int64 // see Waits
 
-	old inherited
+	old inherited // what is left of the last run
 
 	w writer // only for the goroutine that runs a round
 
 	mu                sync.Mutex
 	ended             sync.Cond // of a round
-	started, finished uint64
+	started, finished uint64    // counts of rounds; they differ while one is running
 	next              requests
 	voiding           int    // voids that are requested, and not durable
 	voided            uint64 // the last round that has written all of its voids
-	shortage          error  // what has last kept a round from doing so
-	failed            error
+	shortage          error  // the last error that has kept a round from writing its voids
+	failed            error  // once it is set, no round begins
 }
 
-// requests is the work of a round, in the order in which it is done.
+// requests is the work of a round, in the order in which it is done. Voids come first, because a later entry may be for
+// a log that has taken the name or the offsets of what they withdraw.
 type requests struct {
 	voids  []void
 	chores []func() error
@@ -126,25 +134,28 @@ type requests struct {
 	offers []*offer
 }
 
-// offer is one call of Offer.
+// offer is one call of SyncOrPostpone.
 type offer struct {
 	logs      []Log
 	turn      Turn
 	postponed []bool // for each log; nil if there is none
 }
 
+// void is a request to withdraw the copies of a log's segments that begin below an offset.
 type void struct {
 	log     Log
 	below   int64
 	retired bool // its folder has been renamed or removed
 }
 
-// Sync makes the records of logs durable, as far as the journal takes them. It calls MarkDurable for those.
-func (j *Journal) Sync(logs []Log) { j.Offer(logs, Now) }
+// Sync copies the tails of logs to the journal, syncs it, and calls MarkDurable for them. The journal may decline a
+// log, which the caller notices because that log is still not durable.
+func (j *Journal) Sync(logs []Log) { j.SyncOrPostpone(logs, Now) }
 
-// Offer is like Sync, but may postpone logs; see pacing.go. It reports that for each, or returns nil if there is none.
-// The caller offers those again soon, because syncs of their own would slow the checkpoint that they wait for.
-func (j *Journal) Offer(logs []Log, turn Turn) (postponed []bool) {
+// SyncOrPostpone is like Sync, but may postpone logs; see pacing.go. It reports that for each log, or returns nil if it
+// has postponed none. The caller should offer those again soon. Syncing their own files instead would slow the
+// checkpoint that they are waiting for.
+func (j *Journal) SyncOrPostpone(logs []Log, turn Turn) (postponed []bool) {
 	defer j.countWait(j.o.Clock.Now())
 	o := &offer{logs: logs, turn: turn}
 	j.mu.Lock()
@@ -153,13 +164,13 @@ func (j *Journal) Offer(logs []Log, turn Turn) (postponed []bool) {
 		j.next.offers = append(j.next.offers, o)
 	}
 	j.awaitRoundLocked()
-	if j.failed != nil { // the round may still be running
+	if j.failed != nil { // the round may still be running, and writing to o
 		return nil
 	}
 	return o.postponed
 }
 
-// SyncApart runs a sync of a log's own files, once the disk is not crowded with those.
+// SyncApart calls sync, which syncs a log's own files, as soon as fewer than MaxOwnSyncs such calls are running.
 func (j *Journal) SyncApart(sync func() error) error {
 	defer j.countWait(j.o.Clock.Now())
 	j.ownSyncs <- struct{}{}
@@ -167,8 +178,9 @@ func (j *Journal) SyncApart(sync func() error) error {
 	return sync()
 }
 
-// NoteSynced tells the journal that a log has synced its own records. A later round stores that, which spares the next
-// start a sync, and a checkpoint then syncs the log's other files.
+// NoteSynced tells the journal that a log has synced the records in its own files. The next round stores that as an
+// entry without bytes, so a start after a crash knows that they need not be written again. The entry also puts the log
+// on the list of a checkpoint, which syncs its indexes.
 func (j *Journal) NoteSynced(log Log) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -194,7 +206,8 @@ func (j *Journal) addVoid(v void) {
 	j.voiding++
 }
 
-// AwaitVoids waits until the earlier calls of Retire have durably taken effect.
+// AwaitVoids waits until all voids that were requested before the call are durable. If a shortage has prevented that,
+// it returns the shortage, and the voids stay queued for the next round.
 func (j *Journal) AwaitVoids() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -219,7 +232,8 @@ func (j *Journal) Err() error {
 	return j.failed
 }
 
-// runChore runs a function as part of a round, which also syncs what it writes.
+// runChore runs a function as part of a round. The function thus has the files to itself, and the round syncs what it
+// writes.
 func (j *Journal) runChore(chore func() error) error {
 	var result error
 	ran := false
@@ -239,7 +253,8 @@ func (j *Journal) runChore(chore func() error) error {
 	return result
 }
 
-// awaitRoundLocked returns when a round that has begun after the call has ended, or the journal has failed.
+// awaitRoundLocked returns when a round that began after the call has ended, or when the journal has failed. A round
+// that is already running does not count, because it has taken its work before the caller added its own.
 func (j *Journal) awaitRoundLocked() {
 	for want := j.started + 1; j.finished < want && j.failed == nil; {
 		if j.started > j.finished {
@@ -262,7 +277,9 @@ func (j *Journal) runRoundLocked() {
 	case err == nil:
 		j.voiding -= len(work.voids)
 		j.voided = j.finished
-	case isShortage(err): // only the voids have been tried, and nothing may be written before them
+	// The round has stopped at the patches or the voids. Nothing may be written before those, so the voids go to the
+	// next round. The logs that have waited sync their own files.
+	case isShortage(err):
 		j.shortage = err
 		j.next.voids = append(work.voids, j.next.voids...)
 	case j.failed == nil:
@@ -303,7 +320,8 @@ func (j *Journal) Remove() error {
 	return j.o.FS.RemoveAll(j.o.guardPath())
 }
 
-// judgeSync keeps the error of a sync from passing for a full disk, because the bytes will not be written again.
+// judgeSync marks the error of a sync as a failure of the disk, even if it says that the disk is full. Linux does not
+// write those bytes again, so unlike a shortage it must not be retried.
 func judgeSync(err error) error {
 	if err == nil || vfs.OutOfDescriptors(err) {
 		return err
@@ -319,6 +337,7 @@ func ignoreShortage(err error) error {
 	return err
 }
 
+// isShortage reports whether an operation has lacked disk space or file descriptors, and may simply be tried again.
 func isShortage(err error) bool {
 	return (vfs.OutOfSpace(err) || vfs.OutOfDescriptors(err)) && !errors.Is(err, segment.ErrWriteback)
 }

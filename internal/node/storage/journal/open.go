@@ -11,13 +11,13 @@ import (
 	"weir/internal/common/base/vfs"
 )
 
-// Synced has the offsets below which the records of logs are known to have been durable, in the journal or in their own
-// files, by the names of their folders.
+// Synced maps the folder of a log to the offset below which its records are known to have been durable, in the journal
+// or in its own files.
 type Synced map[string]int64
 
-// Open replays what an unclean stop has left into the page cache, and keeps the files until checkpoints have synced
-// that. Call it before the node opens any log, and open each through Recover. After an error the files are kept, and
-// no log of the directory may be opened.
+// Open replays the journal that an unclean stop has left, if there is one. The replay only writes to the page cache, so
+// the files are kept until checkpoints have synced their logs. Call Open before the node opens any log, and open each
+// log through Recover. After an error the files are kept, and no log of the directory may be opened.
 func Open(o Options) (*Journal, Synced, error) {
 	o.Pace.Bytes = cmp.Or(o.Pace.Bytes, defaultCheckpointBytes)
 	o.Pace.Age = cmp.Or(o.Pace.Age, defaultCheckpointAge)
@@ -55,6 +55,7 @@ func (j *Journal) start() (Synced, error) {
 	return j.inherit(found, logs)
 }
 
+// foundFile is a file of the journal as the last run has left it.
 type foundFile struct {
 	path string
 	header
@@ -106,7 +107,8 @@ func readHeader(f vfs.File) (*foundFile, error) {
 
 // replayFiles writes the copies back, and reports whether both files exist, and are undamaged.
 func replayFiles(o *Options, found []*foundFile) (logs replays, isWhole bool, err error) {
-	// One released file is left by a stop between the creation or the removal of the two.
+	// A single released file is no damage. The two files are created and removed one after the other, and the process
+	// may have stopped in between.
 	if len(found) == 0 || len(found) == 1 && found[0].valid && found[0].generation == 0 {
 		return nil, false, nil
 	}
@@ -122,7 +124,8 @@ func replayFiles(o *Options, found []*foundFile) (logs replays, isWhole bool, er
 			return nil, false, err
 		}
 		f.content = decodeFile(f.raw, f.header)
-		// Only the last round of the later file can be torn.
+		// Only the last round of the later file can be torn. The earlier file must be at least as long as the later
+		// one's header says.
 		isLast := i+1 == len(found)
 		damaged = damaged || f.damaged || !isLast && f.length < found[i+1].before
 		f.damaged = damaged
@@ -144,8 +147,8 @@ func replayFiles(o *Options, found []*foundFile) (logs replays, isWhole bool, er
 	return logs, !damaged, nil
 }
 
-// retireFiles handles a journal that is absent or damaged. It syncs what is left, and removes the files. The next
-// start would otherwise find the same damage, or none once a missing file has been created again.
+// retireFiles handles a journal that is absent or damaged. It reports that, syncs what could be replayed, and removes
+// the files. If they stayed, the next start would report the same damage again.
 func retireFiles(o *Options, found []*foundFile, logs replays) error {
 	if err := o.Incomplete(); err != nil {
 		return err
@@ -153,7 +156,9 @@ func retireFiles(o *Options, found []*foundFile, logs replays) error {
 	if err := logs.visit(o, (*replay).store); err != nil {
 		return err
 	}
-	for _, f := range slices.Backward(found) { // the earlier file alone is a prefix, and leaves no gap in a log
+	// The later file goes first. If the removal is interrupted, a replay of the earlier file alone leaves no gap in a
+	// log.
+	for _, f := range slices.Backward(found) {
 		if err := o.FS.Remove(f.path); err != nil {
 			return err
 		}

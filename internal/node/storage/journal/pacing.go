@@ -20,7 +20,8 @@ import (
 //
 // Nothing is postponed unless a checkpoint is running, so one that fails or is canceled leaves nobody waiting.
 
-// These are the leads of the active file over the checkpoint, in 32nds of Pace.Bytes, from which a measure applies.
+// The active file is on schedule if it is as full as the checkpoint is complete. These constants say how far it may get
+// ahead of that, in 32nds of Pace.Bytes, before a measure applies.
 const (
 	leadToHurry       = 4
 	leadToSkipIndexes = 6
@@ -93,8 +94,9 @@ func (w *writer) mustPostpone(log Log, turn Turn) bool {
 	return w.active.topicBytes[topic] >= w.share
 }
 
-// findShare divides free space evenly among topics, where the larger ones get what the smaller ones leave. A topic is
-// heavy once it has used that share. So the light ones fit into that space together, however many they are.
+// findShare returns how many bytes a topic may have in the file before it counts as heavy. It divides the free space
+// evenly among the topics, and gives the larger ones what the smaller ones leave. So the topics below the share fit
+// into that space together, however many they are.
 func findShare(topicBytes map[string]int64, free int64) int64 {
 	sizes := slices.Sorted(maps.Values(topicBytes))
 	for i, size := range sizes {

@@ -71,7 +71,7 @@ func (m *pacedMachine) runCheckpoint(step func(flushed int)) {
 // write tops a log's tail up to a size, and reports whether a round takes it.
 func (m *pacedMachine) write(l *topicLog, size int, turn Turn) bool {
 	l.text += strings.Repeat("r", max(size-len(l.text)+int(l.durable), 0))
-	isPostponed := m.Offer([]Log{l}, turn) != nil
+	isPostponed := m.SyncOrPostpone([]Log{l}, turn) != nil
 	if isPostponed == (l.durable == int64(len(l.text))) {
 		m.t.Fatalf("postponed: %t, with %d of %d bytes durable", isPostponed, l.durable, len(l.text))
 	}

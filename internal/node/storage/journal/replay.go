@@ -22,8 +22,8 @@ import (
 // errMismatch means that a log is not the one that the journal has copied from.
 var errMismatch = errors.New("the log has changed since")
 
-// replay writes the copies of one log back to its segments. Until a checkpoint has synced them, it also stands for
-// that log in the files of the last run.
+// replay writes the copies of one log back to its segments. It also implements Log, and is the member of the last run's
+// files in that log's place, until a checkpoint has synced the copies; see inherited.go.
 type replay struct {
 	o       *Options
 	folder  string
@@ -43,11 +43,12 @@ type replay struct {
 	bytes    int64          // that were missing
 }
 
-// pass writes copies to one log, in their order.
+// pass is one run through the copies of a log, in their order. A replay may need several: at the start, after a
+// shortage, and to sync a log that is not open.
 type pass struct {
 	*replay
-	// syncs also writes the bytes that are there already, because a failed sync may have left them only in the page
-	// cache, and makes all durable.
+	// syncs makes the pass sync the copies. It then also writes the bytes that are there already, because a failed sync
+	// may have left them only in the page cache.
 	syncs bool
 	isNew bool // an earlier copy has said that the folder may not be on disk
 	names syncList
@@ -103,7 +104,8 @@ func (r *replay) store() error {
 	return nil
 }
 
-// removeDeletedSegments frees the space that opening the log would free. The indexes stay, and show the deletion.
+// removeDeletedSegments frees the space of deleted segments, as opening the log would. It leaves their renamed indexes,
+// from which the log's recovery learns that the segments were deleted on purpose.
 func (r *replay) removeDeletedSegments() error {
 	folder := filepath.Join(r.o.Dir, r.folder)
 	files, err := r.o.FS.ReadDir(folder)
@@ -131,7 +133,8 @@ func (p *pass) applyAll(copies []*segmentCopy) error {
 	case err != nil:
 		err = fmt.Errorf("replaying the journal into %s: %w", filepath.Join(p.o.Dir, p.folder), err)
 	}
-	if !p.syncs { // that pass follows a complete one
+	// A pass that syncs follows a complete one, so its error does not mean that the log lacks copies.
+	if !p.syncs {
 		p.shortage = err
 	}
 	return err
@@ -140,7 +143,9 @@ func (p *pass) applyAll(copies []*segmentCopy) error {
 func (p *pass) apply(c *segmentCopy) error {
 	p.isNew = p.isNew || c.isNew
 	there, err := p.findFolder(c)
-	if err == nil && !there { // it was being deleted; if not, the checkpoints show that it is missing
+	// The log was being deleted. If it was lost instead, the directory's checkpoint files still list it, which shows
+	// that.
+	if err == nil && !there {
 		return nil
 	}
 	p.found = true
@@ -150,7 +155,8 @@ func (p *pass) apply(c *segmentCopy) error {
 	return p.fillSegment(c)
 }
 
-// findFolder checks the topic id of a log. It creates a new log that a power cut has taken.
+// findFolder reports whether the folder of a copy exists, and checks its topic id. A new log's folder may not have been
+// synced, so if a power cut has taken it, findFolder creates it again.
 func (p *pass) findFolder(c *segmentCopy) (there bool, err error) {
 	fsys, folder := p.o.FS, filepath.Join(p.o.Dir, c.folder)
 	path := filepath.Join(folder, checkpoint.PartitionFile)
@@ -174,7 +180,7 @@ func (p *pass) findFolder(c *segmentCopy) (there bool, err error) {
 	if err := fsys.MkdirAll(folder, vfs.DirMode); err != nil {
 		return true, err
 	}
-	// Opening the log puts the file in place, together with those of other new logs.
+	// The topic id is only staged here. Opening the log puts the file in place, together with those of other new logs.
 	staged, err := checkpoint.ReadPartitionMetadata(fsys, vfs.StagedName(path))
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.As(err, new(*checkpoint.Error)):
@@ -185,6 +191,7 @@ func (p *pass) findFolder(c *segmentCopy) (there bool, err error) {
 	return true, checkpoint.StagePartitionMetadata(fsys, path, checkpoint.PartitionMetadata{TopicID: c.topicID})
 }
 
+// fillSegment writes the entries of one copy to its segment.
 func (p *pass) fillSegment(c *segmentCopy) (err error) {
 	entries := slices.DeleteFunc(slices.Clone(c.entries), func(e storedEntry) bool { return e.size == 0 })
 	if len(entries) == 0 {
@@ -195,7 +202,9 @@ func (p *pass) fillSegment(c *segmentCopy) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if entries[0].pos == 0 { // otherwise the sync of the bytes before has covered the name
+	// The segment's name may not be durable. If the copy begins later in the file, the sync of the bytes before it has
+	// covered the name.
+	if entries[0].pos == 0 {
 		p.names.folders = append(p.names.folders, filepath.Join(p.o.Dir, c.folder))
 	}
 	for len(entries) > 0 && err == nil {
@@ -241,7 +250,8 @@ func (f *foundFile) readEntries(o *Options, to []byte, entries []storedEntry) ([
 	return to, nil
 }
 
-// openSegment returns nil for a segment that retention has deleted.
+// openSegment opens the segment of a copy, and creates it if a power cut has taken the new file. It returns nil for a
+// segment that retention has deleted, which it recognizes because all others begin later.
 func (p *pass) openSegment(c *segmentCopy, firstPos int64) (vfs.File, error) {
 	folder := filepath.Join(p.o.Dir, c.folder)
 	path := segment.Path(folder, c.base, segment.ExtLog, "")
@@ -261,7 +271,8 @@ func (p *pass) openSegment(c *segmentCopy, firstPos int64) (vfs.File, error) {
 	return p.o.FS.Open(path, os.O_RDWR|os.O_CREATE, vfs.FileMode)
 }
 
-// fill writes from the first byte that differs. An overwrite needs space too, where blocks are copied on write.
+// fill makes a segment hold want at a position. It writes only from the first byte that differs, because on a file
+// system that copies on write, even an overwrite needs space.
 func (p *pass) fill(f vfs.File, pos int64, want []byte) error {
 	info, err := f.Stat()
 	if err != nil {
@@ -289,8 +300,8 @@ func (p *pass) fill(f vfs.File, pos int64, want []byte) error {
 	}
 	n, err := f.WriteAt(want[same:], pos+int64(same))
 	p.bytes += int64(n)
-	// Retention counts from the modification time, which is stored together with the size. Without it, the segment
-	// only stays longer.
+	// Retention counts from the modification time. If the file already had its full size, that time was right, so it is
+	// restored. A failure only makes the segment stay longer.
 	if present == int64(len(want)) {
 		_ = p.o.FS.SetModTime(f.Name(), info.ModTime())
 	}

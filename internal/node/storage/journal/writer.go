@@ -13,7 +13,7 @@ import (
 // maxBlock is the size at which a round writes what it has so far, which bounds its memory.
 const maxBlock = 512 << 10
 
-// writer runs the rounds.
+// writer runs the rounds. Only the goroutine that is running one may use it.
 type writer struct {
 	j *Journal
 	o *Options
@@ -22,21 +22,24 @@ type writer struct {
 	generation    int64
 
 	// The current round.
-	start  int64  // of its first block
-	block  []byte // what goes to active.used next
+	start  int64  // the position of its first block
+	block  []byte // the bytes that are to be written at active.used
 	taken  []taken
-	copied int // how many of those are in blocks that have been written
-	seen   map[Log]bool
+	copied int          // how many of taken are in blocks that have been written
+	seen   map[Log]bool // so that a log that several callers name is added once
 	tail   Tail
 	share  int64 // see findShare; 0 until it is needed
 }
 
+// taken is a log whose tail is in the current round, and the end of that tail.
 type taken struct {
 	log Log
 	end int64
 }
 
-// runRound returns a shortage only if it could not write the patches or the voids.
+// runRound writes the work of a round, syncs it, and tells the logs whose tails were written. A shortage that stops the
+// entries is no error, because the remaining logs sync their own files. It returns a shortage only if it could not
+// write the patches or the voids.
 func (w *writer) runRound(work requests) error {
 	if err := w.writePatches(); err != nil {
 		return err
@@ -68,7 +71,8 @@ func (w *writer) runRound(work requests) error {
 }
 
 func (w *writer) writeVoids(voids []void) error {
-	// Otherwise a power cut could bring back the old folder, in the place of a new log that only the journal holds.
+	// The renaming or removal of a folder must be durable before its void. Otherwise a power cut could bring back the
+	// old folder, in the place of a new log that only the journal holds.
 	if slices.ContainsFunc(voids, func(v void) bool { return v.retired }) {
 		if err := judgeSync(w.o.FS.SyncDir(w.o.Dir)); err != nil {
 			return err
@@ -108,7 +112,8 @@ func (w *writer) create() error {
 			return err
 		}
 	}
-	if err := w.o.FS.SyncDir(w.o.Dir); err != nil { // also for files whose creator has died before this
+	// Files that exist need this too, because the process that created them may have died before its sync.
+	if err := w.o.FS.SyncDir(w.o.Dir); err != nil {
 		closeFiles(files[:]...)
 		return err
 	}
@@ -124,11 +129,12 @@ func (w *writer) close() {
 func closeFiles(files ...*file) {
 	for _, f := range files {
 		if f != nil {
-			f.Close() // all that counts has been synced
+			f.Close() // its error does not matter, because all that was confirmed has been synced
 		}
 	}
 }
 
+// writeEntries writes the entries of a round to the active file, without syncing them.
 func (w *writer) writeEntries(work requests) error {
 	if len(work.synced)+len(work.offers) == 0 {
 		return nil
@@ -191,7 +197,8 @@ func (w *writer) postpone(o *offer, i int) {
 	w.j.pacing.hasPostponed.Store(true)
 }
 
-// switchIfFull hands a full file to the checkpoints. While they are busy with the other one, it goes on filling.
+// switchIfFull makes the other file the active one if the active one is full, and wakes the checkpoints. If the other
+// file has not been released yet, the active one goes on filling, up to the limit in makeRoom.
 func (w *writer) switchIfFull() {
 	isFull := w.active.used >= w.o.Pace.Bytes || w.active.sealed
 	isFree := !w.other.isLive() && !w.other.held
@@ -214,6 +221,8 @@ func (w *writer) addSynced(log Log) error {
 	return nil
 }
 
+// addTail adds a log's tail to the current block, as one entry for each segment. It leaves the log out if that
+// declines, or if the tail does not fit.
 func (w *writer) addTail(log Log) error {
 	t := &w.tail
 	t.Runs, t.Bytes = t.Runs[:0], t.Bytes[:0]
@@ -226,6 +235,7 @@ func (w *writer) addTail(log Log) error {
 	rest := t.Bytes
 	for i, run := range t.Runs {
 		e := entry{pos: run.Pos, bytes: rest[:run.Len]}
+		// Only the last entry has the end offset, since the tail is durable only as a whole.
 		if i == len(t.Runs)-1 {
 			e.end = t.End
 		}
@@ -238,7 +248,8 @@ func (w *writer) addTail(log Log) error {
 	return nil
 }
 
-// makeRoom reports whether the current block may take n more bytes.
+// makeRoom prepares the current block for n more bytes, and reports whether they fit. It may write the block, grow the
+// file, and begin a new block. A file may exceed Pace.Bytes by half while it waits for the other one to be released.
 func (w *writer) makeRoom(n int64) (bool, error) {
 	if len(w.block) >= maxBlock {
 		if err := w.writeBlock(); err != nil {
@@ -275,6 +286,8 @@ func (w *writer) mayGrow() bool {
 	return free > 2*space.Headroom(total)+maxGrowth && uint64(w.active.size) < total/200
 }
 
+// beginBlock starts a block. In a released file it first starts a new generation, whose header is written together with
+// that block.
 func (w *writer) beginBlock() error {
 	f := w.active
 	if !f.isLive() {
@@ -293,6 +306,7 @@ func (w *writer) beginBlock() error {
 	return nil
 }
 
+// addEntry adds an entry to the current block, after a declaration of its segment if the file has none that is valid.
 func (w *writer) addEntry(log Log, base int64, e entry) {
 	f := w.active
 	m := f.findMember(log)
@@ -321,7 +335,8 @@ func (w *writer) writeBlock() error {
 		sealBlock(block, f.salt, w.start)
 	}
 	if err := f.write(block, f.used); err != nil {
-		f.sealed = true // its members have declarations that the file lacks
+		// Its members now list declarations that the file lacks, so later entries could refer to nothing.
+		f.sealed = true
 		return err
 	}
 	f.used += int64(len(block))

@@ -225,7 +225,7 @@ func (s *Segment) startRecovery(m Mark) (int64, error) {
 	s.forgetIntact()
 	s.unsynced.Store(nil)
 	s.size.Store(m.Pos)
-	// What a dead process wrote may not be on disk yet: the next Flush has to sync the bytes that are found.
+	// What the last process wrote may not be on disk yet, so the next Flush has to sync these bytes.
 	s.log.dirty.Store(true)
 	s.mu.sinceIndex = m.SinceIndex
 	if m.Pos == 0 {
@@ -273,7 +273,7 @@ func (s *Segment) endRecovery(size int64, r Recovered) error {
 	s.mu.torn = false
 	s.mu.last = r.NextOffset - 1
 	s.MarkVerified(s.size.Load(), math.MaxInt64) // what is appended from here on
-	// As Kafka does, so that the largest timestamp is known again when the segment is opened the next time.
+	// As in Kafka, the time index ends with the largest timestamp, so that the next start finds it there.
 	s.addTime(s.times.view.Load(), *s.largest.Load())
 	if r.Cut == 0 {
 		return nil
