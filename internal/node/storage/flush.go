@@ -63,7 +63,7 @@ func (l *Log) Flush(upTo int64) error {
 // draws, and the list of the files that are not synced yet.
 //
 // Invariant: recovery <= reached(allRecords) <= durableEnd() <= logEnd. The first two hold by definition, and
-// publishLocked asserts the last.
+// Log.assertOrder checks the last.
 type flusher struct {
 	*shared
 	epochs   *leaderEpochs
@@ -77,7 +77,7 @@ type flusher struct {
 	// keptSnapshot is the offset of a snapshot that must be written again before its sync, or 0; see unsynced.go.
 	keptSnapshot int64
 	// resumeMark is the position of the stored resume point, or nil if there is none. The log end never falls below its
-	// Next; see checkTruncated.
+	// Next; see assertPointWithin.
 	resumeMark atomic.Pointer[segment.Mark]
 
 	// journaledEnd is the end of the records that the journal has synced. Rounds raise it. A truncation lowers it,
@@ -203,12 +203,11 @@ func (fl *flusher) truncateHeld(end int64) {
 	fl.journaledEnd.Store(min(fl.journaledEnd.Load(), end))
 }
 
-// checkTruncated asserts that nothing vouches for the records from end on. Others will take their offsets, and would
-// otherwise be acknowledged without an fsync, or skipped by a recovery.
-func (fl *flusher) checkTruncated(end int64) {
-	synced, mark := fl.durableEnd(), fl.resumeMark.Load()
-	invariant.Check(synced <= end, "%s: truncated to %d, but counts as synced up to %d", fl.name, end, synced)
-	invariant.Check(mark == nil || mark.Next <= end, "%s: truncated to %d, below its resume point", fl.name, end)
+// assertPointWithin checks that the resume point is not beyond the log end. New records would take the offsets in
+// between, and a recovery would skip them.
+func (fl *flusher) assertPointWithin(end int64) {
+	mark := fl.resumeMark.Load()
+	invariant.Check(mark == nil || mark.Next <= end, "%s: the log ends at %d, below its resume point", fl.name, end)
 }
 
 // markSynced notes what sync has made durable.

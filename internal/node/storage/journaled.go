@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/common/base/invariant"
 	"weir/internal/common/config"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/common/protocol/uuid"
@@ -323,6 +324,10 @@ func appendRun(t *journal.Tail, s *segment.Segment, from, end int64) bool {
 
 // MarkDurable implements journal.Log.
 func (j *journaledLog) MarkDurable(end int64) {
+	// The log ends earlier only if a truncation has passed the round, which journalState rules out.
+	if before, logEnd := j.flusher.journaledEnd.Load(), (*Log)(j).LogEnd(); end <= before || end > logEnd {
+		invariant.Check(false, "%s: a round confirms %d after %d, and the log ends at %d", j.name, end, before, logEnd)
+	}
 	j.flusher.journaledEnd.Store(end)
 	j.changed()
 }

@@ -178,14 +178,10 @@ func (v *view) size() int64 {
 func (l *Log) publishLocked() {
 	l.draft.unstable = l.producers.advanceLocked(&l.draft)
 	v := l.draft
-	if !(v.logStart <= v.hw && v.hw <= v.logEnd && l.flusher.recovery.Load() <= v.logEnd && len(v.segments) > 0) {
-		// Apart, so that the numbers are only made into arguments when they are needed.
-		invariant.Check(false, "%s: log start %d <= high watermark %d <= log end %d, recovery point %d <= log end, segments %d > 0",
-			l.name, v.logStart, v.hw, v.logEnd, l.flusher.recovery.Load(), len(v.segments))
-	}
+	l.assertOrder(&v)
 	before := l.view.Swap(&v)
 	if before != nil && v.logEnd < before.logEnd {
-		l.flusher.checkTruncated(v.logEnd)
+		l.flusher.assertPointWithin(v.logEnd)
 	}
 	if l.onPublish != nil {
 		l.onPublish(before, &v)
@@ -194,6 +190,17 @@ func (l *Log) publishLocked() {
 		w.notePublished(l, before, &v)
 	}
 	l.noteChange()
+}
+
+// assertOrder checks the offsets of a view that is about to be published. If the durable end lay beyond the log end,
+// the next records would be acknowledged without a sync.
+func (l *Log) assertOrder(v *view) {
+	durable := l.flusher.durableEnd()
+	if v.logStart <= v.hw && v.hw <= v.logEnd && durable <= v.logEnd && len(v.segments) > 0 {
+		return // before the call, whose arguments would be allocated for every append
+	}
+	invariant.Check(false, "%s: log start %d, high watermark %d, durable end %d, log end %d, %d segments",
+		l.name, v.logStart, v.hw, durable, v.logEnd, len(v.segments))
 }
 
 // Name is TOPIC-PARTITION.

@@ -139,6 +139,7 @@ func (l *Log) writePoint(p *pendingPoint) (vfs.File, error) {
 		return nil, l.skipPoint(errors.Join(err, f.Close()))
 	}
 	l.flusher.resumeMark.Store(new(p.Mark))
+	l.flusher.assertPointWithin(l.LogEnd())
 	return f, nil
 }
 

@@ -3,6 +3,8 @@ package partition
 import (
 	"container/heap"
 	"sync/atomic"
+
+	"weir/internal/common/base/invariant"
 )
 
 // CommitGroup lets one goroutine wait for the commits of several appends. The zero value is ready.
@@ -65,6 +67,8 @@ type Commit struct {
 }
 
 func (c *Commit) decide(err error) {
+	// A second outcome would count twice in the group, whose response would then leave before its other commits.
+	invariant.Check(!c.decided.Load(), "a write is decided twice")
 	c.err = err
 	c.decided.Store(true)
 	c.group.countDown()

@@ -470,6 +470,10 @@ func (r *Replica) notify(n Change) {
 // that it has passed.
 func (r *Replica) publishLocked() {
 	hw := r.mu.leader.HighWatermark()
+	// The log would lower such a high watermark silently, but the writes below would still be acknowledged.
+	if end := r.Log().LogEnd(); hw > end {
+		invariant.Check(false, "%s: the high watermark %d is beyond the log end %d", r, hw, end)
+	}
 	r.Log().SetHighWatermark(hw)
 	for r.mu.waits.Len() > 0 && r.mu.waits[0].until <= hw {
 		var err error

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weir/internal/common/base/clock"
+	"weir/internal/common/base/invariant"
 	"weir/internal/node/storage/segment"
 )
 
@@ -46,11 +47,17 @@ func (j *Journal) Checkpoint(ctx context.Context) error {
 			return err
 		}
 	}
-	return j.runChore(func() error { return j.w.other.release(due.isOld) })
+	return j.runChore(func() error {
+		isUnchanged := j.w.other == due.file && due.file.used == due.used
+		invariant.Check(isUnchanged, "%s: the file has been in use since its checkpoint began", due.file.path)
+		return due.file.release(due.isOld)
+	})
 }
 
 // plan is the work that lets the other file be released.
 type plan struct {
+	file    *file
+	used    int64 // of that file when its members were listed
 	members []member
 	// isOld means that the file is due by its age. The logs then sync all their files, and its bytes are erased. For a
 	// file that has filled up quickly, only the records are synced, and it keeps its size for the next generation.
@@ -68,7 +75,7 @@ func (w *writer) findDue() *plan {
 		w.active, w.other = w.other, w.active
 	}
 	w.other.held = true
-	return &plan{members: w.other.listMembers(), isOld: isOld(w.other)}
+	return &plan{file: w.other, used: w.other.used, members: w.other.listMembers(), isOld: isOld(w.other)}
 }
 
 // listMembers returns copies of the members that have declarations left.

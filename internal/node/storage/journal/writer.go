@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"weir/internal/common/base/invariant"
 	"weir/internal/common/base/vfs"
 	"weir/internal/common/base/vfs/space"
 	"weir/internal/common/base/wake"
@@ -242,6 +243,7 @@ func (w *writer) addTail(log Log) error {
 		w.addEntry(log, run.Base, e)
 		rest = rest[run.Len:]
 	}
+	invariant.Check(len(t.Runs) > 0 && len(rest) == 0, "a round has not copied the whole tail that it takes")
 	w.taken = append(w.taken, taken{log, t.End})
 	topic, _ := log.Classify()
 	w.active.topicBytes[topic] += int64(len(t.Bytes))
@@ -309,6 +311,7 @@ func (w *writer) beginBlock() error {
 // addEntry adds an entry to the current block, after a declaration of its segment if the file has none that is valid.
 func (w *writer) addEntry(log Log, base int64, e entry) {
 	f := w.active
+	invariant.Check(!f.sealed && f.generation == w.generation, "an entry goes to a sealed or older file of the journal")
 	m := f.findMember(log)
 	m.end = max(m.end, e.end)
 	i := slices.IndexFunc(m.declared, func(d declared) bool { return d.base == base })
