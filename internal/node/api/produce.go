@@ -201,8 +201,8 @@ func (s *produceState) appendTopic(
 		if repeats.isSuperseded(t, part) {
 			continue
 		}
-		// If the connection was closed while an earlier partition waited, as for a hung disk, the client has sent the
-		// rest again elsewhere. Appending it now could put it after the client's newer records.
+		// If the broker has closed the connection while an earlier partition waited, as for a hung disk, the client may
+		// have sent the rest again elsewhere. Appending it now could put it after the client's newer records.
 		if s.conn.Severed() || s.isAbandoned {
 			err = kerr.RequestTimedOut
 		}
