@@ -8,21 +8,8 @@ import (
 	"weir/internal/node/metadata/standing"
 )
 
-// A broker that has crashed with every acknowledged record on disk says so when it registers, and keeps its place in
-// the ELR. That place is stored in the metadata, so further crashes and a new controller do not end it.
-//
-// A volume that was restored from a snapshot looks like a crash too. So before such a replica leads from the ELR, the
-// replicas report their logs as for an unclean recovery (recovery.go), and these rules choose among them:
-//
-//   - The most complete eligible log wins.
-//   - A log from outside wins only if it continues that log, and so cannot replace any of its records. If it ends in
-//     a later leader epoch, its broker is asked whether it does.
-//   - Other replicas are awaited for a session timeout at most. Those that are down are not awaited if none of
-//     them is eligible, and at least two have reported.
-//
-// The highest leader epoch alone would be the wrong measure. Suppose that broker 1 stores x in epoch 1, which broker 3
-// copies. Broker 2 stores y at that offset in epoch 2, and fails. Broker 3 leads in epoch 3, commits x, and appends
-// nothing. After a power cut, the log of broker 2 has the highest epoch, but only the ELR shows that x was committed.
+// This file chooses the leader of a partition whose eligible replicas have crashed. The package comment has the rules
+// and an example. The reports are collected as for an unclean recovery, in recovery.go.
 
 // hasCrashed reports whether a broker's last start followed a crash that has left it all its records of a topic.
 func hasCrashed(img *image.Image, broker int32, topic string) bool {
@@ -30,9 +17,10 @@ func hasCrashed(img *image.Image, broker int32, topic string) bool {
 	return registered && b.FlushedTopics().Has(topic)
 }
 
-// listCrashed returns the live replicas that are eligible, and wait only for the comparison.
+// listCrashed returns the live, eligible replicas that have crashed, and may lead once the logs have been compared.
 func (r *recovery) listCrashed(img *image.Image, topic string, p *image.Partition, t tally) []int32 {
-	if p.Recovering && len(p.ISR) > 0 { // without an ELR, the ISR keeps a member that has lost records
+	if p.Recovering && len(p.ISR) > 0 {
+		// Where the ELR feature is off, the ISR cannot be empty. So it keeps a member even if that has lost records.
 		return nil
 	}
 	return slices.DeleteFunc(slices.Concat(t.reported, t.silent), func(id int32) bool {
@@ -41,8 +29,8 @@ func (r *recovery) listCrashed(img *image.Image, topic string, p *image.Partitio
 	})
 }
 
-// chooseCrashed returns the leader of a partition with such replicas, or nobody while more reports may come.
-// With hurry it does not wait for brokers that are down.
+// chooseCrashed returns the leader of a partition whose eligible replicas have crashed, or nobody while more reports
+// may come. With hurry, which an unclean election sets, it does not wait for brokers that are down.
 func (c *Core) chooseCrashed(
 	nowMs int64, img *image.Image, id image.PartitionID, t tally, crashed []int32, hurry bool,
 ) int32 {
@@ -54,7 +42,7 @@ func (c *Core) chooseCrashed(
 	switch {
 	case t.expected && !isOverdue:
 		return nobody
-	case len(reported) == 0:
+	case len(reported) == 0: // The wait is over and there is nothing to compare, so the ELR alone decides.
 		return standing.ChooseLeader(img, c.getStance, crashed)
 	}
 	best := r.findBest(reported)
@@ -66,13 +54,14 @@ func (c *Core) chooseCrashed(
 	if longer := r.listContinuing(t.reported, base); len(longer) > 0 {
 		best = r.findBest(longer)
 	}
-	// Brokers that are down have had their time once a session has passed since one of these has registered. A new
-	// controller does not know when that was, and counts from its own start.
+	// A broker that is down may have a longer log. The election waits for it until a session timeout has passed since
+	// one of the crashed brokers registered. A new controller does not know when that was, and counts from its start.
 	hasWaited := nowMs-c.soft.activeSinceMs >= c.o.SessionTimeoutMs && slices.ContainsFunc(crashed, func(b int32) bool {
 		_, justRegistered := c.soft.registeredMs[b]
 		return !justRegistered
 	})
 	p := img.Partition(id)
+	// Two reports already check each other, so the election then waits only for replicas that are eligible.
 	isMissed := func(b int32) bool { return len(t.reported) < 2 || standing.IsEligible(p.ISR, p.ELR, b) }
 	if slices.ContainsFunc(t.absent, isMissed) && !hasWaited && !hurry {
 		return nobody

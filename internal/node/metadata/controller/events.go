@@ -80,7 +80,7 @@ type uncleanElection struct {
 	isComplete bool  // the winner has all that an eligible replica has
 }
 
-// The ISR has no leader to offer, so it does not justify deleting the replicas that the election chooses from.
+// A reassignment must not finish here. It would remove replicas, and one of them may have the log that has to win.
 func (e uncleanElection) propose(t *transition) {
 	t.winner, t.winnerIsComplete, t.holdMove = e.winner, e.isComplete, true
 	if e.requested {

@@ -23,7 +23,8 @@ type Probe struct {
 	Partitions []logend.Partition
 }
 
-// prober paces the probes of one broker epoch: one at a time, with a backoff after those that bring nothing.
+// prober paces the probes of one broker until it restarts. Only one is in flight, and the pause between them grows
+// while they bring no report.
 type prober struct {
 	inFlight   bool
 	nextMs     int64
@@ -97,7 +98,8 @@ func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
 	return res
 }
 
-// TakeLogEnds takes the reports that a broker announces unasked. The broker repeats those that come too early.
+// TakeLogEnds takes the reports that a broker sends without a probe, which serves where the controller cannot connect
+// to it. A report that arrives before its recovery has begun is dropped, because the broker repeats it.
 func (c *Core) TakeLogEnds(s Step, req *kmsg.FetchRequest) Result {
 	a := logend.ReadAnnouncement(req)
 	for i, report := range a.Reports {

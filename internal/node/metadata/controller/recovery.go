@@ -8,29 +8,29 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/common/base/invariant"
 	"weir/internal/common/protocol/logend"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/standing"
 )
 
-// Unclean recovery (KIP-966) elects a leader when no member of the ISR or ELR can lead. The replicas report where their logs end
-// (probe.go) and the most complete one wins. What differs is whose reports the election waits for:
+// Unclean recovery (KIP-966) elects a leader when no member of the ISR or ELR can lead. The replicas report where their
+// logs end (probe.go), and the most complete log wins. The election waits for these reports:
 //
 //	by default                               every replica on a registered broker
 //	after Options.RecoveryTimeoutMs          every live replica, and at least a majority
 //	unclean election, enabled or requested   every live replica
 //
-// A live replica that stays silent for a session timeout no longer counts as live. One that is loading its log does.
-// The same reports serve the election of an eligible replica that has crashed; see crashed.go.
-// A damaged replica wins only as a last resort, and is waited for only if it may reach further than the winner.
+// A live replica that does not report for a session timeout no longer counts as live, unless it says that it is still
+// loading its log. A damaged replica cannot say where its log ends, but only how far its files reach. It wins only as
+// a last resort, and the election waits for it only if it may reach further than the winner.
 
 const (
 	recoveryCheckMs = 1000   // how often leaderless partitions are checked when nothing happens
 	recoveryWarnMs  = 30_000 // how often a recovery that waits is logged
 )
 
-// recovery is the soft state of one leaderless partition. No log changes during a leader epoch without a leader, so reports
-// stay true until that epoch or the reporting broker's epoch ends.
+// recovery is what the controller has learned about one partition without a leader, in one leader epoch.
 type recovery struct {
 	leaderEpoch   int32
 	sinceMs       int64
@@ -41,26 +41,28 @@ type recovery struct {
 // candidate is a replica on a live broker.
 type candidate struct {
 	brokerEpoch   int64
-	withdrawn     bool // it is listed in the LOST directory, or in another that its broker does not have online
+	withdrawn     bool // its log directory has failed
 	liveSinceMs   int64
-	silentSinceMs int64
-	end           *logend.End // nil until it has reported
-	bound         *logend.End // in place of end, if it is damaged
-	lacksPrefix   bool
-	base          logend.End // the log with which it is to be compared, if any
-	comparedWith  logend.End // the last base about which it has reported
-	holdsBase     bool       // it begins with comparedWith
+	silentSinceMs int64       // since when a report has been expected; a replica that is loading its log renews this
+	end           *logend.End // where its log ends, or nil until it has reported
+	bound         *logend.End // how far its files reach, if it is damaged and so cannot report an end
+	lacksPrefix   bool        // it has lost its oldest segments
+
+	// A probe can also ask whether this log begins with all the records of another one, which is called the base.
+	base         logend.End // the end of the base that the next probe asks about, if any
+	comparedWith logend.End // the end of the base that the last report was about
+	holdsBase    bool       // that report's result
 }
 
-// owesReport also holds for a damaged replica, which may recover.
+// owesReport reports whether the replica needs another probe. A damaged one does, because it may be repaired.
 func (x *candidate) owesReport() bool { return x.end == nil || x.base != x.comparedWith }
 
 // tally sorts the replicas of a partition, in assignment order, by what is known about them.
 type tally struct {
 	reported []int32
-	silent   []int32 // could lead, but have not reported
-	absent   []int32 // registered or awaited, but cannot lead now
-	expected bool    // a live replica may still report
+	silent   []int32 // they are alive, but have not reported
+	absent   []int32 // they may hold records, but their broker is down or their directory has failed
+	expected bool    // some replica is alive or starting, and may still report
 }
 
 func (c *Core) recoveryOf(id image.PartitionID, p *image.Partition, nowMs int64) *recovery {
@@ -80,7 +82,8 @@ func (c *Core) starting(broker int32) bool {
 }
 
 // recoverLeaderless adds to res the elections that can be decided, and the probes that the others need.
-// It returns the brokers that it has long been waiting for. A full batch of elections leaves it unfinished.
+// It returns the brokers whose reports have been missing for a session timeout. It stops after maxElectionsPerTick
+// elections, and then reports that it has not finished.
 func (c *Core) recoverLeaderless(
 	nowMs int64, partitions iter.Seq2[image.PartitionID, *image.Partition], d *image.Delta, res *Result,
 ) (overdue []int32, finished bool) {
@@ -160,6 +163,7 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionID, t tally, res *Result) bool {
 	topic, _ := img.TopicByID(id.Topic)
 	p, r := img.Partition(id), c.soft.recoveries[id]
+	invariant.Check(isLeaderless(p) && r.leaderEpoch == p.LeaderEpoch, "an election uses reports that may be outdated")
 	complete := r.covers(t.reported, slices.Concat(t.silent, t.absent))
 	majority := c.o.RecoveryTimeoutMs > 0 && nowMs-r.sinceMs >= c.o.RecoveryTimeoutMs && 2*len(t.reported) > len(p.Replicas)
 	e := uncleanElection{requested: nowMs < r.forcedUntilMs, winner: nobody}
@@ -172,6 +176,8 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 	case complete || (hurry || majority) && !t.expected:
 		e.winner = c.preferContinuation(nowMs, r, t.reported, r.winner(p, t))
 	}
+	isAlive := slices.Contains(t.reported, e.winner) || slices.Contains(t.silent, e.winner)
+	invariant.Check(e.winner == nobody || isAlive, "an election chose a replica that cannot lead")
 	v, _ := c.change(img, topic, id.Partition, p, e)
 	leader := leaderIn(v)
 	if leader == nobody {
@@ -200,7 +206,8 @@ func (r *recovery) covers(reported, others []int32) bool {
 	})
 }
 
-// winner returns the most complete replica. If none has reported records, a silent one cannot be worse: the last leader, if possible.
+// winner returns the replica with the most complete log. If all logs that were reported are empty, a replica that has
+// not reported cannot be worse. It then prefers an undamaged one, and among those the last leader.
 func (r *recovery) winner(p *image.Partition, t tally) int32 {
 	ids := t.reported
 	if !r.covers(ids, t.silent) && !slices.ContainsFunc(ids, func(b int32) bool { return r.replicas[b].end.Offset > 0 }) {
@@ -226,12 +233,12 @@ func (c *Core) preferContinuation(nowMs int64, r *recovery, reported []int32, be
 	if len(longer) == 0 || x.end.Offset == 0 {
 		return best
 	}
-	rival := r.findBest(longer)[0]
-	x.base = logend.End{Epoch: r.replicas[rival].end.Epoch, Offset: x.end.Offset}
-	isOverdue := nowMs-max(x.liveSinceMs, r.replicas[rival].liveSinceMs) >= c.o.SessionTimeoutMs
+	challenger := r.findBest(longer)[0]
+	x.base = logend.End{Epoch: r.replicas[challenger].end.Epoch, Offset: x.end.Offset}
+	isOverdue := nowMs-max(x.liveSinceMs, r.replicas[challenger].liveSinceMs) >= c.o.SessionTimeoutMs
 	switch {
 	case x.comparedWith == x.base && x.holdsBase:
-		return rival
+		return challenger
 	case x.comparedWith == x.base || isOverdue:
 		return best
 	default:

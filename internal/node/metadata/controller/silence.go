@@ -49,7 +49,8 @@ func (c *Core) FenceSilent(s Step, silent []SilentBroker) Result {
 }
 
 // splitByNeed divides the partitions in whose ISR a broker is into those that stay writable without it and the rest.
-// One responsive member must remain: a failing one may never return, while this broker does.
+// At least one remaining member must be responsive. Otherwise the only member might be one that never returns, and
+// this broker could not lead when it does.
 func (c *Core) splitByNeed(img *image.Image, broker int32, failing []int32) (spare, needed []image.PartitionID) {
 	rule := racks.Of(img)
 	var others []int32
@@ -90,7 +91,8 @@ func (c *Core) noteHeartbeat(ses *session, nowMs int64) {
 	ses.presence, ses.contactMs = heartbeating, nowMs
 }
 
-// takeoverMs is how long a presumed session holds off a successor: longer than a live broker's heartbeat interval.
+// takeoverMs is how long a session without heartbeats keeps a new process with the same broker id from registering.
+// It is longer than the heartbeat interval, so an old process that is alive has shown that by then.
 const takeoverMs = 400
 
 // supersedes reports whether a new incarnation may end the session of the registered one. It must have the same
@@ -117,7 +119,8 @@ func (c *Core) DiscountPause(dueMs, nowMs int64) {
 	}
 }
 
-// ProbeMajority ensures that the log has a record from during a silence, so that its commit proves a majority.
+// ProbeMajority makes sure that the metadata log has a record that was appended after the brokers fell silent. The
+// driver fences them only when that record is committed, which proves that this controller is not the one cut off.
 func (c *Core) ProbeMajority(Step) Result {
 	const shortestSilenceMs = 600
 	if c.o.NoOpIntervalMs > 0 && c.o.NoOpIntervalMs < shortestSilenceMs {

@@ -51,8 +51,8 @@ func amend(b *image.Broker, version int16, r amendment) records.Versioned {
 	return records.Versioned{Record: &r, Version: version}
 }
 
-// FenceDead fences brokers that are known to be dead (their process is gone: availability promise C3) in one batch, and lets new
-// incarnations of them register at once. Refs that are not the registered epoch, or fenced already, are skipped.
+// FenceDead fences brokers whose processes have exited, in one batch, and lets their next processes register at once.
+// It skips a broker that has registered again since, or is already fenced.
 func (c *Core) FenceDead(s Step, dead []BrokerRef) Result {
 	d := image.NewDelta(s.Image)
 	var res Result

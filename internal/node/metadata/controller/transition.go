@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"weir/internal/common/base/invariant"
 	"weir/internal/common/protocol/records"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/image"
@@ -19,14 +20,18 @@ type transition struct {
 	stored   *image.Partition
 	next     image.Partition // shares lists with stored: replace them, never edit them. Directories is in stored replica order
 
-	// What the event says besides its proposal.
-	left, unfenced         int32 // brokers whose availability the image does not show yet
-	lossyID, winner        int32
-	unclean                permission
-	preferFirst, onlyFirst bool
-	holdMove, untrusted    bool
-	winnerIsComplete       bool
-	reviewsLeader          bool // a leader that gives way is replaced
+	// An event sets these besides proposing the next state. Each id may be nobody.
+	left             int32 // a broker that is leaving, although the image still shows it as available
+	unfenced         int32 // a broker that is returning, although the image still shows it as fenced
+	lossyID          int32 // a replica that may have lost records that it had acknowledged
+	winner           int32 // the replica that a comparison of the logs has chosen
+	winnerIsComplete bool  // it has all that an eligible replica has, so its election is clean
+	unclean          permission
+	preferFirst      bool // the first replica takes over from a healthy leader
+	onlyFirst        bool // nothing changes unless the first replica can lead
+	holdMove         bool // a reassignment must not finish with this event
+	untrusted        bool // the ISR's only member is lossy, so no replica is eligible
+	reviewsLeader    bool // a leader that gives way to another replica is replaced
 }
 
 // permission says whether an event allows an unclean election.
@@ -58,6 +63,10 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 	}
 	leader, clean := t.elect()
 	elected := leader != p.Leader && leader != image.NoLeader
+	if elected && clean {
+		hasAllRecords := t.eligible(leader) || leader == t.winner && t.winnerIsComplete
+		invariant.Check(hasAllRecords, "a clean election chose a replica that may lack committed records")
+	}
 	switch {
 	case elected && !clean:
 		n.ISR, n.ELR, n.Recovering = []int32{leader}, nil, true
@@ -74,7 +83,8 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 	return t.record(i, elected && !clean)
 }
 
-// listELR returns the replicas without which the next ISR cannot commit, of those that have every committed record.
+// listELR returns the next ELR. It is empty if the next ISR can commit records by itself, because the replicas outside
+// it would then miss those records.
 func (t *transition) listELR(rule racks.Rule) []int32 {
 	isr, hasELR := t.next.ISR, t.features.ELR()
 	switch {
@@ -129,7 +139,7 @@ func (t *transition) candidate(id int32) bool {
 }
 
 // awaitsComparison reports whether an eligible replica leads only after the logs have been compared; see crashed.go.
-// One that is in the ISR of a leader has been compared by fetching.
+// A member of a live leader's ISR needs no comparison, because its fetches have shown that it has the leader's records.
 func (t *transition) awaitsComparison(id int32) bool {
 	isInSync := t.stored.Leader != image.NoLeader && slices.Contains(t.next.ISR, id)
 	return !isInSync && len(t.next.Replicas) > 1 && hasCrashed(t.img, id, t.topic.Name)

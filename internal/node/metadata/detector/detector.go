@@ -83,7 +83,7 @@ const (
 
 type peer struct {
 	Target
-	consent   Outcome // OptedIn or OptedOut once it is identified
+	consent   Outcome // OptedIn or OptedOut once it is identified, and NoResponse until then
 	state     state
 	heardMs   int64
 	suspectMs int64 // when it became suspect
@@ -92,7 +92,7 @@ type peer struct {
 	extras    int64 // the extra probes since it became suspect
 	retryMs   int64 // the earliest next attempt to identify it
 	failures  int   // of those attempts
-	step      int64 // the last in which it was judged
+	step      int64 // the number of the last Step that judged it
 	delay     peakDelay
 	extension extension
 }
@@ -101,18 +101,18 @@ type peer struct {
 type Core struct {
 	self     int32
 	timing   Timing
-	now      int64 // see advance
-	calledMs int64
-	step     int64
-	ownDelay peakDelay
+	now      int64     // the Core's own clock, which stops while this node does not run
+	calledMs int64     // the caller's clock at the last call
+	step     int64     // the number of the current Step
+	ownDelay peakDelay // how late this node's own Steps have recently been
 	peers    map[Peer]*peer
 	watched  []*peer // in the last Step
 	wrong    []Verdict
 
-	// Each may be never.
-	dueMs         int64 // of the next Step
-	pollAtMs      int64
-	heartbeatAtMs int64
+	// These times have the value never while nothing is due.
+	dueMs         int64 // the next Step
+	pollAtMs      int64 // the next check of a peer that is suspect or not yet identified
+	heartbeatAtMs int64 // this node's next heartbeat
 }
 
 // New returns a Core that knows no peer.
@@ -128,7 +128,8 @@ func (c *Core) Heard(nowMs int64, from Peer) {
 		return
 	}
 	if from.Role == Leader && c.heartbeatAtMs-c.now <= c.timing.IntervalMs/2 {
-		c.heartbeatAtMs = c.now // both nodes are awake, which makes it cheap
+		// Both nodes are awake now, so an early heartbeat saves each of them a wakeup.
+		c.heartbeatAtMs = c.now
 	}
 	switch waited := c.now - p.suspectMs; {
 	case p.state == suspect && p.step == c.step:
@@ -206,8 +207,9 @@ func (c *Core) Step(nowMs int64, v View) Output {
 		case v.Active:
 			c.judge(p, &out)
 		case mayFailWithLeader && leader.state != responsive && p.consent == OptedIn:
-			// An inactive controller probes the broker of a suspect leader, so that it has a verdict as soon as it is
-			// elected. The leader's whole rack may be gone, and a controller registers none, so it probes all racks.
+			// While the leader is suspect, an inactive controller already probes the broker on the leader's node. So
+			// it has a verdict as soon as it is elected. The leader's whole rack may be gone. Controllers register no
+			// rack, so it cannot know which, and probes every broker that has one.
 			c.judge(p, &out)
 			c.suspect(p, &out)
 		}
@@ -245,11 +247,13 @@ func (c *Core) track(t Target, out *Output) *peer {
 	return p
 }
 
+// judge advances a peer from responsive to suspect, and from suspect to silent, when the time has come.
 func (c *Core) judge(p *peer, out *Output) {
 	if p.consent != OptedIn {
 		return
 	}
-	if p.step != c.step-1 || p.held > 0 { // no message was to be expected until now
+	if p.step != c.step-1 || p.held > 0 {
+		// The peer was not being watched, or waits for our response. Either way its silence so far means nothing.
 		p.state, p.heardMs = responsive, c.now
 	}
 	p.step = c.step
@@ -285,7 +289,8 @@ func (c *Core) report(v View, out *Output) {
 	for _, p := range c.peers {
 		switch waited, judged := c.now-p.suspectMs, p.step == c.step; {
 		case p.state == reported:
-			if waited < c.timeout(p)+2*c.outageMs() { // so recently that it is the same incident
+			// A broker that was fenced moments ago still counts, or many could be fenced one after another.
+			if waited < c.timeout(p)+2*c.outageMs() {
 				out.Failing = append(out.Failing, p.ID)
 			}
 			if !judged {
@@ -302,7 +307,7 @@ func (c *Core) report(v View, out *Output) {
 			p.state = withheld
 			out.Withheld = append(out.Withheld, c.verdict(p))
 		case tooMany:
-		case p.state == withheld: // the others have just returned, and this one may be about to
+		case p.state == withheld: // The others have just returned, so this one gets a new timeout to do the same.
 			p.state, p.heardMs = responsive, c.now
 		case p.state == silent:
 			p.state = reported

@@ -81,7 +81,8 @@ func (e *extension) extend(nowMs, silenceMs int64) {
 	e.timeoutMs, e.untilMs = 2*silenceMs, nowMs+e.lengthMs.Next(firstBackoffMs, maxBackoffMs)
 }
 
-// timeout needs no upper bound, because Kafka's timeouts keep running.
+// timeout returns for how long a peer may be suspect before it is silent. It allows for twice the longest recent delay,
+// whether the peer's or this node's. It needs no upper bound, because Kafka's timeouts keep running.
 func (c *Core) timeout(p *peer) int64 {
 	delay := max(p.delay.at(c.now), c.ownDelay.at(c.now))
 	timeout := max(c.timing.TimeoutMs, c.timing.TimeoutMs/2+2*delay)
@@ -99,7 +100,7 @@ func (c *Core) advance(nowMs int64) {
 	elapsed := max(nowMs-c.calledMs, 0)
 	c.calledMs += elapsed
 	if late := c.now + elapsed - c.dueMs; late > c.timing.pollMs() {
-		elapsed = 0 // responses may be waiting to be read
+		elapsed = 0 // This node was paused, and the peers' responses may be waiting in its sockets.
 		c.heartbeatAtMs = c.now
 		if late < c.outageMs() {
 			c.ownDelay.observe(c.now, late)

@@ -1,15 +1,3 @@
-// Package liveness notices within milliseconds that a broker's process has ended.
-//
-// Every controller keeps a connection to each unfenced broker. When it closes,
-// the broker is dialed again. The one proof of death is a refused connection
-// (ECONNREFUSED) at an address that has answered in the same broker epoch: the
-// operating system says that nobody listens there any more. Silence, an
-// unreachable host, a name that does not resolve or another node at the address
-// prove nothing. They are left to the Monitor (silence.go), which drives package detector.
-//
-// The active controller fences what is dead, in as few batches as its size allows. A broker
-// that was fenced so and comes back in the same epoch was alive: for a while only
-// timeouts decide about it (availability C3, (a) to (c)).
 package liveness
 
 import (
@@ -32,15 +20,15 @@ import (
 	"weir/internal/node/network/peer"
 )
 
-// Options is what a Watch is made of.
+// Options configures a Watch.
 type Options struct {
 	NodeID    int32 // this controller's, whose own broker is not watched
 	ClusterID string
-	// Routes lists the ways to connect to b, best first. They may be probing ones.
+	// Routes lists the ways to connect to b, best first.
 	Routes func(b *image.Broker) []peer.Route
 	// Failures may be nil.
 	Failures *peer.Failures
-	// Active tells whether this node is the active controller.
+	// Active reports whether this node is the active controller.
 	Active func() bool
 	// Fence fences brokers as the active controller, and returns when that is
 	// committed.
@@ -51,18 +39,17 @@ type Options struct {
 }
 
 const (
-	// trustAgain is how long only timeouts decide about a broker that was taken for
-	// dead and was not.
+	// trustAgain is for how long refusals are ignored after a broker was wrongly taken for dead.
 	trustAgain = 5 * time.Minute
-	// The pauses between attempts to reach a broker that is silent. The first is short: a process that ends closes its
+	// These bound the pause between attempts to reach a broker. The first is short: an exiting process closes its
 	// sockets one by one, so the dial after a lost connection is often reset instead of refused.
 	firstPause, lastPause = 5 * time.Millisecond, 5 * time.Second
-	// fencedPause is how long after an attempt to fence a broker it is looked at again.
+	// fencedPause is the time between an attempt to fence a broker and the next dial.
 	fencedPause = 100 * time.Millisecond
-	// gather is how long the first of a batch of the dead waits for others: nodes of
-	// one machine end together, and each batch costs a commit.
+	// gather is how long the fencing of a dead broker waits for others. Nodes of one machine exit together, and each
+	// batch costs a commit.
 	gather = 2 * time.Millisecond
-	// fenceTimeout bounds one batch's commit; it is tried again.
+	// fenceTimeout bounds the wait for one batch's commit, after which the batch is retried.
 	fenceTimeout = 5 * time.Second
 )
 
@@ -76,9 +63,9 @@ type Watch struct {
 	mu       sync.Mutex
 	brokers  map[int32]*watched
 	fenced   map[int32]int64     // id → epoch that was fenced as dead
-	distrust map[int32]time.Time // no proof counts before
+	distrust map[int32]time.Time // id → the time until which refusals are ignored
 	fencing  bool
-	goneAt   time.Time // when the first of a batch was found; zero: none
+	goneAt   time.Time // when the first dead broker of the next batch was found, or zero
 }
 
 // watched is one unfenced broker in one epoch.
@@ -155,21 +142,21 @@ func (w *Watch) watchLocked(b *image.Broker) {
 			if err != nil {
 				return nil, err
 			}
-			return &told{Conn: c, closed: func() { w.lost(x) }}, nil
+			return &notifyingConn{Conn: c, closed: func() { w.lost(x) }}, nil
 		},
 	})
 	w.brokers[b.ID] = x
 }
 
-// told is a connection whose end is told.
-type told struct {
+// notifyingConn calls a function when it is first closed.
+type notifyingConn struct {
 	net.Conn
 	once   sync.Once
 	closed func()
 }
 
-// Close closes the connection and tells.
-func (c *told) Close() error {
+// Close implements net.Conn.
+func (c *notifyingConn) Close() error {
 	err := c.Conn.Close()
 	c.once.Do(c.closed)
 	return err
@@ -186,9 +173,8 @@ func (w *Watch) lost(x *watched) {
 	wake.Signal(w.wake)
 }
 
-// Lead lets everything that is not connected be looked at anew: this node has
-// become the active controller. What it found dead may be so long ago, and found so
-// by it alone.
+// Lead is called when this node has become the active controller. It dials every disconnected broker again, because a
+// refusal that this node saw while it was inactive may be long out of date.
 func (w *Watch) Lead() {
 	w.mu.Lock()
 	for _, x := range w.brokers {
@@ -220,7 +206,7 @@ func (w *Watch) close() {
 	w.probes.Wait(w.o.Clock)
 }
 
-// step starts what is due and returns when to look again.
+// step starts the dials and the fencing that are due, and returns the time until the next step.
 func (w *Watch) step(ctx context.Context) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -253,7 +239,8 @@ func (w *Watch) step(ctx context.Context) time.Duration {
 		next = min(next, gather-now.Sub(w.goneAt))
 	default:
 		w.fencing = true
-		for _, ref := range dead { // before the image can say so, and that they are back
+		// This is noted before the commit, because Apply may see a broker fenced and unfenced before Fence returns.
+		for _, ref := range dead {
 			w.fenced[ref.ID] = ref.Epoch
 		}
 		w.probes.Go(w.o.Clock, func() { w.fence(ctx, dead) })
@@ -282,8 +269,8 @@ func (w *Watch) probe(ctx context.Context, x *watched) {
 	}
 }
 
-// fence has the dead fenced. When that fails, as while another controller takes
-// over, it is tried again by who is active then.
+// fence asks the controller to fence dead brokers. If that fails, as it does while another controller takes over, the
+// controller that is active then retries.
 func (w *Watch) fence(ctx context.Context, dead []controller.BrokerRef) {
 	limited, cancel := clock.WithTimeout(ctx, w.o.Clock, fenceTimeout)
 	defer cancel()
@@ -300,7 +287,7 @@ func (w *Watch) fence(ctx context.Context, dead []controller.BrokerRef) {
 		if err != nil && w.fenced[ref.ID] == ref.Epoch {
 			delete(w.fenced, ref.ID)
 		}
-		if x != nil && x.ref == ref { // look again before it is said a second time
+		if x != nil && x.ref == ref { // A retry needs a new refusal.
 			x.gone, x.next = false, w.o.Clock.Now().Add(x.retry.Next(fencedPause, fencedPause))
 		}
 	}

@@ -57,8 +57,9 @@ func probeRequest(p detector.Probe) kmsg.Request {
 	}}}
 }
 
-// consentIn requires fast detection to be on, and no requested timeout to be set in the node's file. Apache Kafka omits
-// the key or hides its value, and another node at the same address returns an error.
+// consentIn reads from a node's settings whether it may be judged early. Fast detection must be on, and its file must
+// set none of the timeouts that the probe asked for, because an operator who sets one wants it to apply. Apache Kafka
+// omits the key or hides its value, and another node at the same address returns an error.
 func consentIn(res *kmsg.DescribeConfigsResponse) detector.Outcome {
 	type row = kmsg.DescribeConfigsResponseResourceConfig
 	enabled := func(c row) bool {

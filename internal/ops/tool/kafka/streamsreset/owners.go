@@ -65,29 +65,29 @@ func (e evidence) isUsed(topic string) bool {
 	return slices.Contains(e.used, e.id+"-"+name+"-repartition")
 }
 
-// findRival returns the longest id of another group that can have made a topic, or "".
-func (e evidence) findRival(topic string) (rival string) {
+// findOtherOwner returns the longest id of another group that can have made a topic, or "".
+func (e evidence) findOtherOwner(topic string) (other string) {
 	for _, id := range e.groups {
-		if id == e.id || len(id) <= len(rival) || !group.IsInternalTopic(id, topic) {
+		if id == e.id || len(id) <= len(other) || !group.IsInternalTopic(id, topic) {
 			continue
 		}
 		if name, _ := group.ParseInternalTopic(id, topic); name != "" {
-			rival = id
+			other = id
 		}
 	}
-	return rival
+	return other
 }
 
 func (e evidence) sort(topics []string) ownership {
 	o := ownership{foreign: map[string]string{}}
 	for _, topic := range topics {
 		_, isUnambiguous := group.ParseInternalTopic(e.id, topic)
-		switch rival, isUsed := e.findRival(topic), e.isUsed(topic); {
-		case slices.Contains(e.declared, topic), isUsed && len(rival) <= len(e.id):
+		switch other, isUsed := e.findOtherOwner(topic), e.isUsed(topic); {
+		case slices.Contains(e.declared, topic), isUsed && len(other) <= len(e.id):
 			o.own = append(o.own, topic)
-		case len(rival) > len(e.id) && !isUsed:
-			o.foreign[topic] = rival
-		case !isUnambiguous, rival != "" && !slices.Contains(e.groups, e.id):
+		case len(other) > len(e.id) && !isUsed:
+			o.foreign[topic] = other
+		case !isUnambiguous, other != "" && !slices.Contains(e.groups, e.id):
 			o.doubtful = append(o.doubtful, topic)
 		default:
 			o.own = append(o.own, topic)
