@@ -6,6 +6,10 @@
 //
 // Under the name of one of Apache Kafka's tools (kafka-topics, kafka-topics.sh) it is that tool: weir install-tools makes the
 // links.
+//
+// The setting below repeats the one in go.mod, which Go ignores when another module builds this command.
+//
+//go:debug x509negativeserial=1
 package main
 
 import (
