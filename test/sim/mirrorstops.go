@@ -11,7 +11,8 @@ import (
 
 // checkMirrorReports makes a broker check each stop that it reports.
 func (n *node) checkMirrorReports(reports []api.Report) {
-	r := &reports[slices.IndexFunc(reports, func(r api.Report) bool { return r.Key == mirror.StatusKey && r.Topics != nil })]
+	isStatus := func(r api.Report) bool { return r.Key == mirror.StatusKey.Name() && r.Topics != nil }
+	r := &reports[slices.IndexFunc(reports, isStatus)]
 	n.mirrors = r.Topics(nil) // the status is the same for every caller
 	r.Topics = func(*api.Call) func(*image.Topic) any {
 		return func(t *image.Topic) any { return n.reportMirror(t.ID) }

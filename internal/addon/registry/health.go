@@ -3,7 +3,7 @@ package registry
 import "weir/internal/common/base/meaning"
 
 // HealthKey is the name under which DescribeConfigs returns a broker's Health.
-const HealthKey = meaning.ReportRegistryHealth
+const HealthKey meaning.Report[Health] = meaning.ReportRegistryHealth
 
 // Health is what a broker's registry reports to the doctor. It is zero on a broker without one.
 type Health struct {

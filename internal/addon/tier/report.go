@@ -5,7 +5,7 @@ import "weir/internal/common/base/meaning"
 // Keys that DescribeConfigs returns only to a request that names them.
 const (
 	// UsageKey of a topic is a JSON list with the Usage of each of its partitions that the broker leads.
-	UsageKey = meaning.ReportRemoteUsage
+	UsageKey meaning.Report[[]Usage] = meaning.ReportRemoteUsage
 	// StoreKey of a broker names its store without secrets. It is empty if the broker has none.
 	StoreKey = meaning.ReportRemoteStore
 )

@@ -47,8 +47,10 @@ func mirrorEditRequest(edits ...mirror.Edit) kmsg.Request {
 func TestMirrorsAreDescribedByNameAndWithoutCredentials(t *testing.T) {
 	r := newSecuredRig(t)
 	r.node.Reports = []Report{
-		{Key: mirror.StatusKey, Broker: func(context.Context, *Call) (any, error) { return []mirror.LinkStatus{{Link: "east"}}, nil }},
-		{Key: mirror.StatusKey, Topics: func(*Call) func(*image.Topic) any {
+		{Key: mirror.LinksKey.Name(), Broker: func(context.Context, *Call) (any, error) {
+			return []mirror.LinkStatus{{Link: "east"}}, nil
+		}},
+		{Key: mirror.StatusKey.Name(), Topics: func(*Call) func(*image.Topic) any {
 			return func(t *image.Topic) any { return []mirror.Status{{TopicID: t.ID}} }
 		}},
 	}
@@ -80,7 +82,8 @@ func TestMirrorsAreDescribedByNameAndWithoutCredentials(t *testing.T) {
 	if got := describe(topic, "t", mirror.StateKey)[mirror.StateKey]; got != `{"link":"east","state":"paused"}` {
 		t.Errorf("the topic's state is %s", got)
 	}
-	statuses := describe(topic, "t", mirror.StatusKey)[mirror.StatusKey] + describe(broker, "1", mirror.StatusKey)[mirror.StatusKey]
+	status := mirror.StatusKey.Name()
+	statuses := describe(topic, "t", status)[status] + describe(broker, "1", status)[status]
 	if !bytes.Contains([]byte(statuses), []byte(rigTopic.String())) || !bytes.Contains([]byte(statuses), []byte("east")) {
 		t.Errorf("the statuses are %s", statuses)
 	}

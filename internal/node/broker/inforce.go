@@ -19,7 +19,7 @@ func (b *Broker) readControllerSettings(ctx context.Context, id int32) (inforce.
 }
 
 // collectControllerSettings returns the settings of the dedicated controllers that respond.
-func (b *Broker) collectControllerSettings(ctx context.Context, c *api.Call) (any, error) {
+func (b *Broker) collectControllerSettings(ctx context.Context, c *api.Call) ([]inforce.Node, error) {
 	set, _ := b.metalog.Voters()
 	voters := set.Voters()
 	nodes := make([]inforce.Node, len(voters))
@@ -39,7 +39,7 @@ func (b *Broker) collectControllerSettings(ctx context.Context, c *api.Call) (an
 }
 
 // reportTLSNotices is what a dedicated controller tells the brokers, because administrators often cannot reach it.
-func (b *Broker) reportTLSNotices(_ context.Context, c *api.Call) (any, error) {
+func (b *Broker) reportTLSNotices(_ context.Context, c *api.Call) ([]notice.Notice, error) {
 	return slices.DeleteFunc(c.VisibleNotices(b.notices.Notices()), func(n notice.Notice) bool {
 		return n.Kind != notice.CertificateExpiring && n.Kind != notice.TLSReloadFailed
 	}), nil

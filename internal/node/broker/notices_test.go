@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/common/base/meaning"
 	"weir/internal/common/base/notice"
 )
 
@@ -59,7 +60,7 @@ func (n *noticeNode) want(kind notice.Kind, subject, key, evidence string) {
 	n.Helper()
 	awaitLog(n.T, n.logs, kind.Message())
 	res := n.ask(&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: n.id, ConfigNames: []string{notice.ReportKey}},
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: n.id, ConfigNames: []string{meaning.ReportNotices}},
 	}}).(*kmsg.DescribeConfigsResponse)
 	var all []notice.Notice
 	if err := json.Unmarshal([]byte(*res.Resources[0].Configs[0].Value), &all); err != nil {

@@ -31,7 +31,10 @@ func TestNodeEnforcesTheLimitOnPartitionsThatItsFileSets(t *testing.T) {
 	}
 
 	res := n.ask(&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: n.id, ConfigNames: []string{footprint.ReportKey}},
+		{
+			ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: n.id,
+			ConfigNames: []string{footprint.ReportKey.Name()},
+		},
 	}}).(*kmsg.DescribeConfigsResponse)
 	var report footprint.Report
 	if err := json.Unmarshal([]byte(*res.Resources[0].Configs[0].Value), &report); err != nil {

@@ -76,7 +76,7 @@ func (b *Broker) registryServer() string {
 // registryAuditTime is how long one report may parse stored schemas.
 const registryAuditTime = 2 * time.Second
 
-func (b *Broker) reportRegistryHealth(ctx context.Context, c *api.Call) (any, error) {
+func (b *Broker) reportRegistryHealth(ctx context.Context, c *api.Call) (registry.Health, error) {
 	if b.registryPort == nil {
 		return registry.Health{}, nil
 	}
@@ -87,7 +87,7 @@ func (b *Broker) reportRegistryHealth(ctx context.Context, c *api.Call) (any, er
 	}
 	state, err := b.registry.State(ctx)
 	if err != nil {
-		return nil, err
+		return health, err
 	}
 	ctx, cancel := clock.WithTimeout(ctx, b.clock, registryAuditTime)
 	defer cancel()

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -59,36 +58,24 @@ func ReadDrains(ctx context.Context, c *client.Client, brokers []int32) (Drains,
 
 func readDrainsAt(ctx context.Context, c *client.Client, node, broker int32) (Drains, error) {
 	keys := []string{
-		drain.ReportKey, drain.AutomaticKey, rebalanceKey, rebalanceIntervalKey,
+		drain.ReportKey.Name(), drain.AutomaticKey, rebalanceKey, rebalanceIntervalKey,
 		config.KeyMinRacks, config.KeyMinRacksStrict,
 	}
-	row, err := readBrokerRow(ctx, c, node, broker, keys...)
+	row, err := c.DescribeKeys(ctx, node, client.BrokerResource(broker), keys...)
 	if err != nil {
-		return Drains{}, err
+		return Drains{}, fmt.Errorf("broker %d: %w", broker, err)
 	}
 	return decodeDrains(row)
 }
 
-func readBrokerRow(
-	ctx context.Context, c *client.Client, node, broker int32, keys ...string,
-) (row kmsg.DescribeConfigsResponseResource, _ error) {
-	req := client.ConfigsRequest(keys, client.BrokerResource(broker))
-	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", node, req)
-	if err != nil {
-		return row, fmt.Errorf("broker %d: %w", broker, err)
-	}
-	return client.Single(resp.Resources)
-}
-
 func decodeDrains(row kmsg.DescribeConfigsResponseResource) (Drains, error) {
 	values := client.ValuesOf(row)
-	report, isSupported := values[drain.ReportKey]
-	if !isSupported {
+	if !drain.ReportKey.IsIn(values) {
 		return Drains{}, nil
 	}
 	d := Drains{Supported: true, Automatic: config.IsTrue(values[drain.AutomaticKey]), rackSettings: values}
-	if err := json.Unmarshal([]byte(report), &d.Report); err != nil {
-		return Drains{}, fmt.Errorf("%s: %w", drain.ReportKey, err)
+	if err := drain.ReportKey.Read(values, &d.Report); err != nil {
+		return Drains{}, err
 	}
 	seconds, err := strconv.Atoi(values[rebalanceIntervalKey])
 	if err == nil && config.IsTrue(values[rebalanceKey]) {

@@ -100,7 +100,7 @@ func TestDecodeDrains(t *testing.T) {
 	if d, err := add(rebalanceIntervalKey, "300", 0); d.Supported || err != nil {
 		t.Errorf("without the report: %+v, %v", d, err)
 	}
-	d, err := add(drain.ReportKey, `{"drained":{"3":"automatic"},"unable":[4]}`, 0)
+	d, err := add(drain.ReportKey.Name(), `{"drained":{"3":"automatic"},"unable":[4]}`, 0)
 	if err != nil || d.Drained[3] != drain.Automatic || len(d.Unable) != 1 || d.RebalanceInterval != 0 {
 		t.Errorf("%+v, %v", d, err)
 	}
@@ -111,7 +111,7 @@ func TestDecodeDrains(t *testing.T) {
 	if racks.Parse(fromFile.rackSettings, nil).On() {
 		t.Error("a file's rule about racks counts")
 	}
-	if _, err := add(drain.ReportKey, "{", 0); err == nil {
+	if _, err := add(drain.ReportKey.Name(), "{", 0); err == nil {
 		t.Error("a broken report is accepted")
 	}
 }

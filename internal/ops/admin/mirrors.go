@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -11,6 +10,7 @@ import (
 
 	"weir/internal/addon/mirror/survey"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/base/meaning"
 	"weir/internal/node/metadata/mirror"
 	"weir/internal/ops/admin/client"
 )
@@ -47,21 +47,21 @@ func ReadMirrors(ctx context.Context, c *client.Client, topics ...string) (map[s
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	configs, err := c.TopicConfigs(ctx, client.AnyNode, topics, mirror.StateKey)
+	configs, err := c.TopicConfigs(ctx, client.AnyNode, topics, mirror.SummaryKey.Name())
 	if configs == nil {
 		return nil, err
 	}
-	return decodeReports[*mirror.Summary](configs, mirror.StateKey)
+	return decodeReports(configs, mirror.SummaryKey)
 }
 
 // decodeReports returns the JSON values of a key, for the topics that have one.
-func decodeReports[T any](configs map[string]client.ConfigValues, key string) (map[string]T, error) {
+func decodeReports[T any](configs map[string]client.ConfigValues, key meaning.Report[T]) (map[string]T, error) {
 	reports := map[string]T{}
 	for topic, values := range configs {
-		if text, ok := values[key]; ok {
+		if key.IsIn(values) {
 			var report T
-			if err := json.Unmarshal([]byte(text), &report); err != nil {
-				return nil, fmt.Errorf("%s of topic %s: %w", key, topic, err)
+			if err := key.Read(values, &report); err != nil {
+				return nil, fmt.Errorf("topic %s: %w", topic, err)
 			}
 			reports[topic] = report
 		}

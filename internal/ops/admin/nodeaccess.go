@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/common/base/clock"
-	"weir/internal/common/base/meaning"
 	"weir/internal/common/security/acl"
 	"weir/internal/common/security/jaas"
 	"weir/internal/ops/admin/client"
@@ -146,13 +144,7 @@ func surveyBrokers(ctx context.Context, c *client.Client, brokers []int32, keys 
 	defer cancel()
 	results := make([]brokerKeys, len(brokers))
 	clock.All(clock.System{}, len(brokers), parallelRequests, func(i int) {
-		req := client.ConfigsRequest(keys, client.BrokerResource(brokers[i]))
-		resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", brokers[i], req)
-		if err != nil {
-			results[i].err = err
-			return
-		}
-		row, err := client.Single(resp.Resources)
+		row, err := c.DescribeKeys(ctx, brokers[i], client.BrokerResource(brokers[i]), keys...)
 		results[i] = brokerKeys{map[string]string{}, err}
 		for _, entry := range row.Configs {
 			results[i].values[entry.Name] = *cmp.Or(entry.Value, new(""))
@@ -201,10 +193,10 @@ func readNodeSettings(ctx context.Context, c *client.Client, nodes nodeList) (s 
 
 func readNodeLogins(ctx context.Context, c *client.Client, nodes nodeList) NodeLogins {
 	var reports []acl.NodeLogins
-	for _, broker := range surveyBrokers(ctx, c, nodes.serving, meaning.ReportNodeLogins) {
+	for _, broker := range surveyBrokers(ctx, c, nodes.serving, acl.LoginsKey.Name()) {
 		var report acl.NodeLogins
-		err := json.Unmarshal([]byte(broker.values[meaning.ReportNodeLogins]), &report)
-		if err == nil {
+		err := acl.LoginsKey.Read(broker.values, &report)
+		if err == nil && report != nil {
 			reports = append(reports, report)
 		}
 	}

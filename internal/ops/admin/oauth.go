@@ -2,12 +2,10 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/common/base/meaning"
 	"weir/internal/common/security/sasl"
 	"weir/internal/ops/admin/client"
 )
@@ -17,18 +15,18 @@ import (
 func ReadOAuthStatuses(ctx context.Context, c *client.Client, brokers []int32) (map[int32]sasl.OAuthStatus, error) {
 	statuses := map[int32]sasl.OAuthStatus{}
 	for _, id := range brokers {
-		req := client.ConfigsRequest([]string{meaning.ReportOAuth}, client.BrokerResource(id))
+		req := client.ConfigsRequest([]string{sasl.OAuthKey.Name()}, client.BrokerResource(id))
 		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", id, req)
 		if err != nil {
 			return statuses, fmt.Errorf("broker %d: %w", id, err)
 		}
 		for _, row := range resp.Resources {
-			text, known := client.ValuesOf(row)[meaning.ReportOAuth]
-			if !known {
+			values := client.ValuesOf(row)
+			if !sasl.OAuthKey.IsIn(values) {
 				continue
 			}
 			var status sasl.OAuthStatus
-			if err := json.Unmarshal([]byte(text), &status); err != nil {
+			if err := sasl.OAuthKey.Read(values, &status); err != nil {
 				return statuses, fmt.Errorf("broker %d: %w", id, err)
 			}
 			statuses[id] = status

@@ -30,8 +30,8 @@ func ReadRemoteUsage(ctx context.Context, c *client.Client, partitions []Partiti
 	for broker, topics := range led {
 		wg.Go(func() {
 			slices.Sort(topics)
-			configs, err := c.TopicConfigs(ctx, broker, slices.Compact(topics), tier.UsageKey)
-			reports, malformed := decodeReports[[]tier.Usage](configs, tier.UsageKey)
+			configs, err := c.TopicConfigs(ctx, broker, slices.Compact(topics), tier.UsageKey.Name())
+			reports, malformed := decodeReports(configs, tier.UsageKey)
 			mu.Lock()
 			defer mu.Unlock()
 			for topic, report := range reports {

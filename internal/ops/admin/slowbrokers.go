@@ -1,8 +1,8 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -87,14 +87,14 @@ func readSlowness(ctx context.Context, c *client.Client, b Broker) (*slowness.Re
 		return nil, err
 	}
 	defer conn.Close()
-	row, err := readBrokerRow(ctx, conn, client.AnyNode, b.ID, slowness.ReportKey)
-	text, isReported := client.ValuesOf(row)[slowness.ReportKey]
-	if !isReported {
-		return nil, err
-	}
+	row, err := conn.DescribeKeys(ctx, client.AnyNode, client.BrokerResource(b.ID), slowness.ReportKey.Name())
 	var report slowness.Report
-	if err := json.Unmarshal([]byte(text), &report); err != nil {
-		return nil, fmt.Errorf("%s of broker %d: %w", slowness.ReportKey, b.ID, err)
+	values := client.ValuesOf(row)
+	if err := cmp.Or(err, slowness.ReportKey.Read(values, &report)); err != nil {
+		return nil, fmt.Errorf("broker %d: %w", b.ID, err)
+	}
+	if !slowness.ReportKey.IsIn(values) {
+		return nil, nil
 	}
 	return &report, nil
 }

@@ -3,7 +3,6 @@ package drains
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -15,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/common/base/meaning"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/metadata/drain"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/slowness"
@@ -59,18 +60,20 @@ func AlterCluster(ctx context.Context, via *kgo.Broker, key string, value *strin
 
 // Read returns what a broker knows about drains.
 func Read(ctx context.Context, client *kgo.Client, id int32) (drain.Report, error) {
-	return readReport[drain.Report](ctx, client, id, drain.ReportKey)
+	return readReport(ctx, client, id, drain.ReportKey)
 }
 
 // ReadSlowness returns a broker's opinions of its followers.
 func ReadSlowness(ctx context.Context, client *kgo.Client, id int32) (slowness.Report, error) {
-	return readReport[slowness.Report](ctx, client, id, slowness.ReportKey)
+	return readReport(ctx, client, id, slowness.ReportKey)
 }
 
-func readReport[T any](ctx context.Context, client *kgo.Client, id int32, key string) (report T, err error) {
+func readReport[T any](
+	ctx context.Context, client *kgo.Client, id int32, key meaning.Report[T],
+) (report T, err error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.Resources = []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(id), ConfigNames: []string{key}},
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(id), ConfigNames: []string{key.Name()}},
 	}
 	response, err := request.RequestWith(ctx, client.Broker(int(id)))
 	if err != nil {
@@ -79,13 +82,12 @@ func readReport[T any](ctx context.Context, client *kgo.Client, id int32, key st
 	if err := kerr.ErrorForCode(response.Resources[0].ErrorCode); err != nil {
 		return report, err
 	}
-	for _, entry := range response.Resources[0].Configs {
-		if entry.Name == key && entry.Value != nil {
-			err = json.Unmarshal([]byte(*entry.Value), &report)
-			return report, err
-		}
+	values := query.ConfigValues(response.Resources[0])
+	if !key.IsIn(values) {
+		return report, ErrNoReport
 	}
-	return report, ErrNoReport
+	err = key.Read(values, &report)
+	return report, err
 }
 
 var (

@@ -2,7 +2,6 @@ package link
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +12,7 @@ import (
 
 	"weir/internal/addon/mirror/plan"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/coordinator"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/mirror"
@@ -87,7 +87,8 @@ func (r *runner) readStatuses(ctx context.Context, mirrors []plan.Mirror) (map[s
 			rows := byLeader[p.Leader]
 			if p.Leader != image.NoLeader && (len(rows) == 0 || rows[len(rows)-1].ResourceName != m.Topic.Name) {
 				byLeader[p.Leader] = append(rows, kmsg.DescribeConfigsRequestResource{
-					ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: m.Topic.Name, ConfigNames: []string{mirror.StatusKey},
+					ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: m.Topic.Name,
+					ConfigNames: []string{mirror.StatusKey.Name()},
 				})
 			}
 		}
@@ -112,12 +113,8 @@ func (r *runner) readStatuses(ctx context.Context, mirrors []plan.Mirror) (map[s
 }
 
 func parseStatuses(row kmsg.DescribeConfigsResponseResource) (out []mirror.Status, err error) {
-	for _, e := range row.Configs {
-		if e.Name == mirror.StatusKey && e.Value != nil {
-			if err := json.Unmarshal([]byte(*e.Value), &out); err != nil {
-				return nil, err
-			}
-		}
+	if err := mirror.StatusKey.Read(query.ConfigValues(row), &out); err != nil {
+		return nil, err
 	}
 	return out, errorOf(row.ErrorCode, row.ErrorMessage)
 }

@@ -278,7 +278,9 @@ func (r *rig) describeLocked(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 		}
 		text, _ := json.Marshal(all)
 		res.Resources = append(res.Resources, kmsg.DescribeConfigsResponseResource{
-			ResourceName: t.Name, Configs: []kmsg.DescribeConfigsResponseResourceConfig{{Name: mirror.StatusKey, Value: new(string(text))}},
+			ResourceName: t.Name, Configs: []kmsg.DescribeConfigsResponseResourceConfig{
+				{Name: mirror.StatusKey.Name(), Value: new(string(text))},
+			},
 		})
 	}
 	return res

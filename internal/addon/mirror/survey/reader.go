@@ -3,7 +3,6 @@ package survey
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/mirror"
@@ -274,10 +274,10 @@ func (r *Reader) collect(ctx context.Context, v *View) {
 func readReport(ctx context.Context, o Options, broker int32, topics []string) report {
 	out := report{asked: o.Clock.Now(), statuses: map[image.PartitionID]*mirror.Status{}, refused: map[string]error{}}
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	own := describe(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), mirror.StatusKey)
+	own := describe(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), mirror.LinksKey.Name())
 	req.Resources = append(req.Resources, own)
 	for _, name := range topics {
-		req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeTopic, name, mirror.StatusKey))
+		req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeTopic, name, mirror.StatusKey.Name()))
 	}
 	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, o, broker, req)
 	if err != nil {
@@ -294,22 +294,18 @@ func readReport(ctx context.Context, o Options, broker int32, topics []string) r
 }
 
 func (r *report) add(resource kmsg.DescribeConfigsResponseResource) error {
-	for _, entry := range resource.Configs {
-		if entry.Name != mirror.StatusKey || entry.Value == nil {
-			continue
-		}
-		if resource.ResourceType == kmsg.ConfigResourceTypeBroker {
-			r.canMirror = true
-			return json.Unmarshal([]byte(*entry.Value), &r.links)
-		}
-		var statuses []mirror.Status
-		if err := json.Unmarshal([]byte(*entry.Value), &statuses); err != nil {
-			return fmt.Errorf("%s: %w", mirror.StatusKey, err)
-		}
-		for i, s := range statuses {
-			statuses[i].Topic = resource.ResourceName
-			r.statuses[image.PartitionID{Topic: s.TopicID, Partition: s.Partition}] = &statuses[i]
-		}
+	values := query.ConfigValues(resource)
+	if resource.ResourceType == kmsg.ConfigResourceTypeBroker && mirror.LinksKey.IsIn(values) {
+		r.canMirror = true
+		return mirror.LinksKey.Read(values, &r.links)
+	}
+	var statuses []mirror.Status
+	if err := mirror.StatusKey.Read(values, &statuses); err != nil {
+		return err
+	}
+	for i, s := range statuses {
+		statuses[i].Topic = resource.ResourceName
+		r.statuses[image.PartitionID{Topic: s.TopicID, Partition: s.Partition}] = &statuses[i]
 	}
 	return refusal(resource.ErrorCode, resource.ErrorMessage)
 }

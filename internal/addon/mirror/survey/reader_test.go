@@ -62,9 +62,9 @@ func (f *fake) rows(broker int32, resource string) []mirror.Edit {
 		return rows
 	case "t":
 		text, _ := json.Marshal([]mirror.Status{{TopicID: uuid.UUID{1}, Partition: broker - 1, End: 1, SourceEnd: 3}})
-		return []mirror.Edit{{Key: mirror.StatusKey, Value: new(string(text))}}
+		return []mirror.Edit{{Key: mirror.StatusKey.Name(), Value: new(string(text))}}
 	}
-	return []mirror.Edit{{Key: mirror.StatusKey, Value: new("[]")}}
+	return []mirror.Edit{{Key: mirror.StatusKey.Name(), Value: new("[]")}}
 }
 
 func (f *fake) reader() *Reader {

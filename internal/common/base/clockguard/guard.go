@@ -14,7 +14,7 @@ const (
 	// MaxSkewKey is the setting of the tolerance.
 	MaxSkewKey = "weir.clock.max.skew.ms"
 	// ReportKey is the name under which DescribeConfigs returns a broker's Verdict as JSON, if it is asked for.
-	ReportKey = meaning.ReportClock
+	ReportKey meaning.Report[Verdict] = meaning.ReportClock
 
 	// quietStart is long enough for a node to read its log and hear a controller.
 	quietStart = 10 * time.Second

@@ -3,7 +3,7 @@ package limit
 import "weir/internal/common/base/meaning"
 
 // ReportKey is the broker key under which DescribeConfigs returns Set.Pressures as JSON, if a request names it.
-const ReportKey = meaning.ReportLimits
+const ReportKey meaning.Report[[]Pressure] = meaning.ReportLimits
 
 const (
 	recentMs = 10 * 60 * 1000

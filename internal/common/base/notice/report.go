@@ -9,7 +9,7 @@ import (
 )
 
 // ReportKey is the broker key under which DescribeConfigs returns a list of Notice as JSON, if a request names it.
-const ReportKey = meaning.ReportNotices
+const ReportKey meaning.Report[[]Notice] = meaning.ReportNotices
 
 // Notice is what a node remembers of one kind of event for one subject. Its texts come from clients and are not escaped.
 type Notice struct {

@@ -18,8 +18,8 @@ import (
 
 // The reports through which a broker shows what clients often cannot reach.
 const (
-	ControllersKey = meaning.ReportControllerSettings // []Node
-	ListenersKey   = meaning.ReportListeners          // Listeners
+	ControllersKey meaning.Report[[]Node]    = meaning.ReportControllerSettings
+	ListenersKey   meaning.Report[Listeners] = meaning.ReportListeners
 )
 
 // Listeners holds the security protocol of each unfenced broker's listeners, by their names.

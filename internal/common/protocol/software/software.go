@@ -5,7 +5,7 @@ package software
 import "weir/internal/common/base/meaning"
 
 // ReportKey is the broker key under which DescribeConfigs returns Connections as JSON, if a request names it.
-const ReportKey = meaning.ReportClientLibraries
+const ReportKey meaning.Report[Connections] = meaning.ReportClientLibraries
 
 // How Weir introduces itself in ApiVersions.
 const (

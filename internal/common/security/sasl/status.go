@@ -1,5 +1,10 @@
 package sasl
 
+import "weir/internal/common/base/meaning"
+
+// OAuthKey is the report of a broker about its OAuthStatus.
+const OAuthKey meaning.Report[OAuthStatus] = meaning.ReportOAuth
+
 // OAuthStatus is a broker's report for the doctor.
 type OAuthStatus struct {
 	Listeners    []OAuthListener `json:"listeners"`

@@ -2,7 +2,6 @@ package peers
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/meaning"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/security/acl"
 	"weir/internal/node/network/peer"
 )
@@ -99,13 +99,12 @@ func (d *Dialer) readControllerLogins(ctx context.Context, id int32, addresses [
 	ctx, cancel := clock.WithTimeout(ctx, d.o.Clock, loginTimeout+time.Second)
 	defer cancel()
 	name := strconv.Itoa(int(id))
-	values, err := d.readReports(ctx, id, addresses, d.controllers.Security, name, meaning.ReportNodeLogins)
-	text, isReported := values[meaning.ReportNodeLogins]
-	if !isReported {
+	values, err := d.readReports(ctx, id, addresses, d.controllers.Security, name, acl.LoginsKey.Name())
+	if err != nil {
 		return nil, err
 	}
 	var logins acl.NodeLogins
-	err = json.Unmarshal([]byte(text), &logins)
+	err = acl.LoginsKey.Read(values, &logins)
 	return logins, err
 }
 
@@ -129,11 +128,7 @@ func (d *Dialer) readReports(
 		if err := kerr.ErrorForCode(row.ErrorCode); err != nil {
 			return nil, err
 		}
-		for _, entry := range row.Configs {
-			if entry.Value != nil {
-				values[entry.Name] = *entry.Value
-			}
-		}
+		maps.Copy(values, query.ConfigValues(row))
 	}
 	return values, nil
 }

@@ -2,7 +2,6 @@ package peers
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/notice"
 	"weir/internal/common/config/inforce"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/network/peer"
 )
 
@@ -26,7 +26,7 @@ func (d *Dialer) ReadControllerSettings(ctx context.Context, id int32, addresses
 	})
 	defer c.Close()
 	req := inforce.NewRequest(id)
-	req.Resources[0].ConfigNames = append(req.Resources[0].ConfigNames, notice.ReportKey)
+	req.Resources[0].ConfigNames = append(req.Resources[0].ConfigNames, notice.ReportKey.Name())
 	res, err := c.Do(ctx, req)
 	if err != nil {
 		return inforce.Node{}, err
@@ -36,10 +36,6 @@ func (d *Dialer) ReadControllerSettings(ctx context.Context, id int32, addresses
 	if err != nil {
 		return n, err
 	}
-	for _, entry := range described.Resources[0].Configs {
-		if entry.Name == notice.ReportKey && entry.Value != nil {
-			err = json.Unmarshal([]byte(*entry.Value), &n.Notices)
-		}
-	}
+	err = notice.ReportKey.Read(query.ConfigValues(described.Resources[0]), &n.Notices)
 	return n, err
 }

@@ -8,7 +8,14 @@
 //	past.go       what took the last space, if there is no such time
 package capacity
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/common/base/meaning"
+)
+
+// ReportKey is the report that holds a Report.
+const ReportKey meaning.Report[Report] = meaning.ReportCapacity
 
 // Report describes the online log directories of one broker.
 type Report struct {

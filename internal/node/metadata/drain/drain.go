@@ -82,7 +82,7 @@ func isAwaited(p *image.Partition, id int32) bool {
 }
 
 // ReportKey is the report that holds a Report.
-const ReportKey = meaning.ReportDrains
+const ReportKey meaning.Report[Report] = meaning.ReportDrains
 
 // Report is what a broker knows about the cluster's drains.
 type Report struct {

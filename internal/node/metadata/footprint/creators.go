@@ -10,7 +10,7 @@ import (
 )
 
 // ReportKey is the broker key under which DescribeConfigs returns a Report as JSON, if a request names it.
-const ReportKey = meaning.ReportPartitionMemory
+const ReportKey meaning.Report[Report] = meaning.ReportPartitionMemory
 
 // Report is what one broker knows of the memory that topics take.
 type Report struct {

@@ -29,11 +29,13 @@ const (
 const (
 	// StateKey, named in DescribeConfigs of the default broker, returns a row with this name and a row for each of Set.Public.
 	// The first has the offset of the broker's image. A broker that cannot mirror returns none.
-	// For a topic that is a mirror it returns its Summary as JSON, so that showing a topic needs no right on the cluster.
 	StateKey = meaning.ReportMirrorState
-	// StatusKey, named in DescribeConfigs of a topic, returns a JSON list with the Status of each partition that the broker leads.
-	// For a broker it returns a JSON list with the LinkStatus of each link that the broker runs.
-	StatusKey = meaning.ReportMirrorStatus
+	// SummaryKey is the same key for a topic that is a mirror, so that showing a topic needs no right on the cluster.
+	SummaryKey meaning.Report[*Summary] = StateKey
+	// StatusKey, named in DescribeConfigs of a topic, returns the Status of each partition that the broker leads.
+	StatusKey meaning.Report[[]Status] = meaning.ReportMirrorStatus
+	// LinksKey, named in DescribeConfigs of a broker, returns the LinkStatus of each link that the broker runs.
+	LinksKey meaning.Report[[]LinkStatus] = meaning.ReportMirrorStatus
 	// CreateKey, as a config in CreateTopics, makes the new topic a mirror. See CreateValue.
 	CreateKey = meaning.MirrorCreate
 	// growPrefix adds partitions. See Grow.

@@ -7,7 +7,7 @@ import (
 )
 
 // ReportKey is the report that holds a Report.
-const ReportKey = meaning.ReportSlowness
+const ReportKey meaning.Report[Report] = meaning.ReportSlowness
 
 // Report is what one broker has measured of its followers and of itself.
 type Report struct {

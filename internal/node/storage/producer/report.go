@@ -1,5 +1,10 @@
 package producer
 
+import "weir/internal/common/base/meaning"
+
+// ReportKey holds the Report of a topic, or null if the client may not read it.
+const ReportKey meaning.Report[*Report] = meaning.ReportProducers
+
 // Report is what a broker tells the tools about the producers of one topic. Unlike the response to DescribeProducers,
 // it does not grow with the number of producer ids.
 type Report struct {

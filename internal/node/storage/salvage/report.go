@@ -8,7 +8,7 @@ import (
 )
 
 // ReportKey is the read-only broker key whose value is a Report in JSON. DescribeConfigs returns it only when it is requested by name.
-const ReportKey = meaning.ReportTruncatedLogs
+const ReportKey meaning.Report[Report] = meaning.ReportTruncatedLogs
 
 // maxReported keeps a report within the 32 KiB of a string in old protocol versions.
 const maxReported = 20
@@ -28,7 +28,7 @@ func NewReport(copies []Copy) Report {
 }
 
 // DamageKey is the read-only broker key whose value is a DamageReport in JSON. It is returned as ReportKey is.
-const DamageKey = meaning.ReportDamagedLogs
+const DamageKey meaning.Report[DamageReport] = meaning.ReportDamagedLogs
 
 // DamageReport is what a broker says about damage in its logs.
 type DamageReport struct {

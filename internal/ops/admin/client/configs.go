@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/common/base/meaning"
 	"weir/internal/common/config"
+	"weir/internal/common/protocol/query"
 )
 
 const keyMinISR = "min.insync.replicas"
@@ -74,15 +75,7 @@ func (c *Client) TopicConfigs(ctx context.Context, node int32, topics []string, 
 }
 
 // ValuesOf returns the values that a response has for a resource.
-func ValuesOf(r kmsg.DescribeConfigsResponseResource) ConfigValues {
-	values := ConfigValues{}
-	for _, entry := range r.Configs {
-		if entry.Value != nil {
-			values[entry.Name] = *entry.Value
-		}
-	}
-	return values
-}
+func ValuesOf(r kmsg.DescribeConfigsResponseResource) ConfigValues { return query.ConfigValues(r) }
 
 // Configs asks for the settings of resources: of a broker, or its loggers, that broker itself, of others any one.
 func (c *Client) Configs(ctx context.Context, synonyms bool, resources ...Resource) ([]kmsg.DescribeConfigsResponseResource, error) {
@@ -130,13 +123,22 @@ func (c *Client) ConfigsOfEach(
 
 // ReadKeys reads some keys of one resource.
 func (c *Client) ReadKeys(ctx context.Context, of Resource, keys ...string) (ConfigValues, error) {
-	req := ConfigsRequest(keys, of)
-	resp, err := SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", of.ownerOr(AnyNode), req)
+	row, err := c.DescribeKeys(ctx, of.ownerOr(AnyNode), of, keys...)
 	if err != nil {
 		return nil, err
 	}
-	row, err := Single(resp.Resources)
-	return ValuesOf(row), err
+	return ValuesOf(row), nil
+}
+
+// DescribeKeys is ReadKeys at a chosen node, or at AnyNode. It returns the whole row of the response.
+func (c *Client) DescribeKeys(
+	ctx context.Context, node int32, of Resource, keys ...string,
+) (row kmsg.DescribeConfigsResponseResource, _ error) {
+	resp, err := SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", node, ConfigsRequest(keys, of))
+	if err != nil {
+		return row, err
+	}
+	return Single(resp.Resources)
 }
 
 // ownerOr returns the node that alone knows the settings of a resource, or else other.

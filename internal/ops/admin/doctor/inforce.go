@@ -3,7 +3,6 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,12 +52,9 @@ func (r *reader) readBrokerSettings(ctx context.Context, id int32) error {
 	if r.Settings[id] == nil { // that failure is reported already
 		return nil
 	}
-	describe := func(keys ...string) (*kmsg.DescribeConfigsResponse, error) {
-		req := client.ConfigsRequest(keys, client.BrokerResource(id))
-		req.IncludeSynonyms = true
-		return client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
-	}
-	resp, err := describe()
+	req := client.ConfigsRequest(nil, client.BrokerResource(id))
+	req.IncludeSynonyms = true
+	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
 	if err != nil {
 		return err
 	}
@@ -70,16 +66,13 @@ func (r *reader) readBrokerSettings(ctx context.Context, id int32) error {
 	if r.NodeSettings = append(r.NodeSettings, n); !n.Weir || r.Listeners != nil {
 		return nil
 	}
-	if resp, err = describe(inforce.ControllersKey, inforce.ListenersKey); err != nil {
-		return err
-	}
+	keys := []string{inforce.ControllersKey.Name(), inforce.ListenersKey.Name()}
+	values, err := r.Client.ReadKeys(ctx, client.BrokerResource(id), keys...)
 	var controllers []inforce.Node
-	for key, into := range map[string]any{inforce.ControllersKey: &controllers, inforce.ListenersKey: &r.Listeners} {
-		if report, known := settingsOf(resp.Resources[0])[key]; known {
-			if err := json.Unmarshal([]byte(report.Value), into); err != nil {
-				return fmt.Errorf("%s: %w", key, err)
-			}
-		}
+	err = cmp.Or(err,
+		inforce.ControllersKey.Read(values, &controllers), inforce.ListenersKey.Read(values, &r.Listeners))
+	if err != nil {
+		return err
 	}
 	r.NodeSettings = append(r.NodeSettings, controllers...)
 	for _, controller := range controllers {

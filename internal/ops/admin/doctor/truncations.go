@@ -1,14 +1,11 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/addon/registry"
 	"weir/internal/common/base/clock"
@@ -31,23 +28,23 @@ func (r *reader) truncations(ctx context.Context) error {
 		var memory footprint.Report
 		var libraries software.Connections
 		r.Registries[id] = new(registry.Health)
-		reports := map[string]any{
-			salvage.ReportKey: &b.Truncated, salvage.DamageKey: &b.Damage, clockguard.ReportKey: &b.Clock.Verdict,
-			limit.ReportKey: &b.Limits, notice.ReportKey: &notices, software.ReportKey: &libraries, registry.HealthKey: r.Registries[id],
-			footprint.ReportKey: &memory,
-		}
-		req := client.ConfigsRequest(slices.Sorted(maps.Keys(reports)), client.BrokerResource(id))
-		resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
+		values, err := r.Client.ReadKeys(ctx, client.BrokerResource(id),
+			clockguard.ReportKey.Name(), footprint.ReportKey.Name(), limit.ReportKey.Name(), notice.ReportKey.Name(),
+			registry.HealthKey.Name(), salvage.DamageKey.Name(), salvage.ReportKey.Name(), software.ReportKey.Name())
+		err = cmp.Or(err,
+			clockguard.ReportKey.Read(values, &b.Clock.Verdict),
+			footprint.ReportKey.Read(values, &memory),
+			limit.ReportKey.Read(values, &b.Limits),
+			notice.ReportKey.Read(values, &notices),
+			registry.HealthKey.Read(values, r.Registries[id]),
+			salvage.DamageKey.Read(values, &b.Damage),
+			salvage.ReportKey.Read(values, &b.Truncated),
+			software.ReportKey.Read(values, &libraries))
 		if err != nil {
 			return fmt.Errorf("broker %d: %w", id, err)
 		}
-		for key, text := range client.ValuesOf(resp.Resources[0]) {
-			if err := json.Unmarshal([]byte(text), reports[key]); err != nil && reports[key] != nil {
-				return fmt.Errorf("broker %d: %w", id, err)
-			}
-			if key == clockguard.ReportKey {
-				b.Clock.OffsetMs = b.Clock.WallMs - clock.System{}.Now().UnixMilli()
-			}
+		if clockguard.ReportKey.IsIn(values) {
+			b.Clock.OffsetMs = b.Clock.WallMs - clock.System{}.Now().UnixMilli()
 		}
 		r.addNotices(id, notices)
 		r.addPartitionMemory(memory)

@@ -3,7 +3,6 @@ package group
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -233,13 +232,11 @@ func parsePolicy(topic string, values client.ConfigValues) (probe.Policy, error)
 	settings.CleanupDelete, settings.CleanupCompact = cleanup.Delete, cleanup.Compact
 	settings.RetentionMs, settings.RetentionBytes = cleanup.RetentionMs, cleanup.RetentionBytes
 	settings.CleanupSuspended = values[meaning.ReportCleanupSuspended] == "true"
-	if state, ok := values[mirror.StateKey]; ok {
-		var summary mirror.Summary
-		if err := json.Unmarshal([]byte(state), &summary); err != nil {
-			return probe.Policy{Tiered: settings.RemoteStorage}, fmt.Errorf("the mirror state of %s: %w", topic, err)
-		}
-		settings.IsCopy = summary.State != mirror.Ended
+	var summary *mirror.Summary
+	if err := mirror.SummaryKey.Read(values, &summary); err != nil {
+		return probe.Policy{Tiered: settings.RemoteStorage}, fmt.Errorf("the mirror state of %s: %w", topic, err)
 	}
+	settings.IsCopy = summary != nil && summary.State != mirror.Ended
 	policy := probe.NewPolicy(topic, settings)
 	if !policy.Known {
 		return policy, fmt.Errorf("%s is a mirror, so its source decides when records are deleted", topic)

@@ -1,11 +1,10 @@
 package load
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"time"
 
-	"weir/internal/common/base/meaning"
 	"weir/internal/node/measure/capacity"
 	"weir/internal/ops/admin/client"
 )
@@ -43,12 +42,9 @@ func ReadForecasts(ctx context.Context, c *client.Client, ids []int32, timeout t
 
 // ReadForecast sends its request to node, which is the broker's id or client.AnyNode.
 func ReadForecast(ctx context.Context, c *client.Client, node, broker int32) Forecast {
-	text, err := readBrokerReport(ctx, c, node, broker, meaning.ReportCapacity)
-	if err != nil {
-		return Forecast{Err: err}
-	}
+	values, err := readBrokerReport(ctx, c, node, broker, capacity.ReportKey.Name())
 	var report capacity.Report
-	if err := json.Unmarshal([]byte(text), &report); err != nil {
+	if err := cmp.Or(err, capacity.ReportKey.Read(values, &report)); err != nil {
 		return Forecast{Err: err}
 	}
 	return Forecast{Report: report}

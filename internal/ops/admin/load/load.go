@@ -105,26 +105,19 @@ func askAll[T any](brokers []broker, ask func(id int32) (T, error)) ([]T, []erro
 }
 
 func readReport(ctx context.Context, c *client.Client, id int32) (traffic.Report, error) {
-	text, err := readBrokerReport(ctx, c, id, id, meaning.ReportTraffic)
+	values, err := readBrokerReport(ctx, c, id, id, meaning.ReportTraffic)
 	if err != nil {
 		return traffic.Report{}, err
 	}
-	return traffic.ParseReport(text)
+	return traffic.ParseReport(values[meaning.ReportTraffic])
 }
 
-func readBrokerReport(ctx context.Context, c *client.Client, node, id int32, key string) (string, error) {
-	req := client.ConfigsRequest([]string{key}, client.BrokerResource(id))
-	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", node, req)
-	if err != nil {
-		return "", err
+// readBrokerReport returns values that have the key, or an error.
+func readBrokerReport(ctx context.Context, c *client.Client, node, id int32, key string) (client.ConfigValues, error) {
+	row, err := c.DescribeKeys(ctx, node, client.BrokerResource(id), key)
+	values := client.ValuesOf(row)
+	if _, isReported := values[key]; !isReported {
+		return nil, cmp.Or(err, ErrNoReport)
 	}
-	row, err := client.Single(resp.Resources)
-	if err != nil {
-		return "", err
-	}
-	text, isReported := client.ValuesOf(row)[key]
-	if !isReported {
-		return "", ErrNoReport
-	}
-	return text, nil
+	return values, nil
 }

@@ -3,14 +3,12 @@ package txn
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/common/base/meaning"
 	"weir/internal/node/storage/producer"
 	"weir/internal/ops/admin"
 	"weir/internal/ops/admin/client"
@@ -93,15 +91,11 @@ func listTopics(ps []client.Partition) (names []string) {
 func ReadReports(
 	ctx context.Context, c *client.Client, broker int32, topics []string,
 ) (map[string]*producer.Report, error) {
-	configs, failure := c.TopicConfigs(ctx, broker, topics, meaning.ReportProducers)
+	configs, failure := c.TopicConfigs(ctx, broker, topics, producer.ReportKey.Name())
 	reports := map[string]*producer.Report{}
 	for topic, values := range configs {
-		text := values[meaning.ReportProducers]
-		if text == "" {
-			continue
-		}
 		var report *producer.Report
-		if err := json.Unmarshal([]byte(text), &report); err != nil {
+		if err := producer.ReportKey.Read(values, &report); err != nil {
 			failure = cmp.Or(failure, fmt.Errorf("topic %s: %w", topic, err))
 		} else if report != nil {
 			reports[topic] = report

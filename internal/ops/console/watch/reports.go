@@ -3,7 +3,6 @@ package watch
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -44,7 +43,8 @@ func (r *run) readReports(ctx context.Context, b *brokerModel, address string, g
 
 // requestReports returns nil for Apache Kafka.
 func requestReports(ctx context.Context, from kmsg.Requestor, broker int32) (*reports, error) {
-	req := client.ConfigsRequest([]string{drain.ReportKey, slowness.ReportKey}, client.BrokerResource(broker))
+	keys := []string{drain.ReportKey.Name(), slowness.ReportKey.Name()}
+	req := client.ConfigsRequest(keys, client.BrokerResource(broker))
 	resp, err := req.RequestWith(ctx, from)
 	if err != nil {
 		return nil, err
@@ -54,13 +54,11 @@ func requestReports(ctx context.Context, from kmsg.Requestor, broker int32) (*re
 		err = client.Refused(row.ErrorCode, row.ErrorMessage)
 	}
 	values := client.ValuesOf(row)
-	if err != nil || values[drain.ReportKey] == "" {
+	if err != nil || !drain.ReportKey.IsIn(values) {
 		return nil, err
 	}
 	var read reports
-	err = errors.Join(
-		json.Unmarshal([]byte(values[drain.ReportKey]), &read.drains),
-		json.Unmarshal([]byte(values[slowness.ReportKey]), &read.slowness))
+	err = errors.Join(drain.ReportKey.Read(values, &read.drains), slowness.ReportKey.Read(values, &read.slowness))
 	if err != nil {
 		return nil, fmt.Errorf("reading the reports of broker %d: %w", broker, err)
 	}

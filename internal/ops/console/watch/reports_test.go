@@ -44,7 +44,7 @@ func (r configsResponder) Request(context.Context, kmsg.Request) (kmsg.Response,
 }
 
 func TestResponsesWithoutReports(t *testing.T) {
-	malformed := []kmsg.DescribeConfigsResponseResourceConfig{{Name: drain.ReportKey, Value: new("[")}}
+	malformed := []kmsg.DescribeConfigsResponseResourceConfig{{Name: drain.ReportKey.Name(), Value: new("[")}}
 	for name, c := range map[string]struct {
 		row   configsResponder
 		fails bool
