@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/node/coordinator"
+	"weir/internal/common/protocol/query"
 )
 
 func TestLocalNodeReadsAsAConsumer(t *testing.T) {
@@ -21,7 +21,7 @@ func TestLocalNodeReadsAsAConsumer(t *testing.T) {
 		end   int64
 		bytes int
 	}{{4, 0, 1, len(records1())}, {3, kerr.FencedLeaderEpoch.Code, -1, 0}} {
-		listed, err := coordinator.Call[*kmsg.ListOffsetsResponse](t.Context(), node, latestRequest(-1, c.epoch))
+		listed, err := query.Call[*kmsg.ListOffsetsResponse](t.Context(), node.Do, latestRequest(-1, c.epoch))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +31,7 @@ func TestLocalNodeReadsAsAConsumer(t *testing.T) {
 		req, row := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 		row.CurrentLeaderEpoch, row.PartitionMaxBytes = c.epoch, 1<<20
 		req.Topics = []kmsg.FetchRequestTopic{{TopicID: rigTopic, Partitions: []kmsg.FetchRequestTopicPartition{row}}}
-		fetched, err := coordinator.Call[*kmsg.FetchResponse](t.Context(), node, req)
+		fetched, err := query.Call[*kmsg.FetchResponse](t.Context(), node.Do, req)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -164,14 +163,4 @@ func (o *Outbox[T]) Stop() {
 		}
 	}
 	o.work.Wait(o.clock)
-}
-
-// Call sends a request whose response has type T.
-func Call[T kmsg.Response](ctx context.Context, node Node, req kmsg.Request) (T, error) {
-	res, err := node.Do(ctx, req)
-	typed, ok := res.(T)
-	if err == nil && !ok {
-		err = fmt.Errorf("%s returned a %T", kmsg.NameForKey(req.Key()), res)
-	}
-	return typed, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/wire"
 	"weir/internal/node/metadata/image"
 )
@@ -124,7 +125,8 @@ func (r *Reconciler) askLeader(ctx context.Context, img *image.Image, leader int
 	defer node.Close()
 	ctx, cancel := clock.WithTimeout(ctx, r.o.Clock, r.o.Timeout)
 	defer cancel()
-	res, err := Call[*kmsg.OffsetForLeaderEpochResponse](ctx, node, &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: topics})
+	req := &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: topics}
+	res, err := query.Call[*kmsg.OffsetForLeaderEpochResponse](ctx, node.Do, req)
 	if err != nil {
 		return fmt.Errorf("broker %d: %w", leader, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/meaning"
 	"weir/internal/common/config"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/metadata/mirror"
 	"weir/internal/node/metadata/policy"
 )
@@ -67,7 +68,7 @@ func (r *run) describeTopics(ctx context.Context, topics []*topic) {
 	var names []string
 	for _, t := range topics {
 		names = append(names, t.Name)
-		t.configErr = errLeftOut
+		t.configErr = query.ErrIncomplete
 	}
 	res, ok := callAny[*kmsg.DescribeConfigsResponse](ctx, r, newConfigsRequest(kmsg.ConfigResourceTypeTopic, names))
 	if !ok {
@@ -229,7 +230,7 @@ func (r *run) checkBrokerConfigs(ctx context.Context, broker int32) {
 	const sentence = "Configs of single brokers are left out"
 	id := strconv.Itoa(int(broker))
 	req := newConfigsRequest(kmsg.ConfigResourceTypeBroker, []string{id})
-	res, err := call[*kmsg.DescribeConfigsResponse](ctx, r, broker, req)
+	res, err := query.Call[*kmsg.DescribeConfigsResponse](ctx, r.connect(broker), req)
 	if err != nil || len(res.Resources) != 1 || res.Resources[0].ErrorCode != 0 {
 		r.omissions.add(sentence, "any of broker "+id)
 		return

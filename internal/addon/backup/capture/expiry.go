@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/addon/backup"
 	"weir/internal/addon/mirror/source"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/mirror"
 )
@@ -58,7 +59,7 @@ func (r *run) listWanted(ctx context.Context) (wanted map[uuid.UUID]bool, err er
 // shows none: it is an old Apache Kafka, or the run has reported that it lacks the right.
 func (r *run) listRestoredPoints(ctx context.Context) (ranges []backup.Range, err error) {
 	req := newConfigsRequest(kmsg.ConfigResourceTypeBroker, []string{""}, mirror.StateKey)
-	res, err := call[*kmsg.DescribeConfigsResponse](ctx, r, source.AnyBroker, req)
+	res, err := query.Call[*kmsg.DescribeConfigsResponse](ctx, r.connect(source.AnyBroker), req)
 	if errors.Is(err, kerr.UnsupportedVersion) {
 		return nil, nil
 	}

@@ -13,14 +13,10 @@ import (
 	"weir/internal/addon/backup"
 	"weir/internal/addon/mirror/source"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 )
 
-const (
-	// Versions of OffsetFetch: the first for several groups, and the last that names topics.
-	firstFetchOfMany = 8
-	lastFetchByName  = 9
-	groupsPerRequest = 50
-)
+const groupsPerRequest = 50
 
 // groupRead is the attempt to read one group.
 type groupRead struct {
@@ -99,7 +95,7 @@ func (r *run) listGroups(ctx context.Context) ([]*groupRead, error) {
 func (r *run) findCoordinator(ctx context.Context, group string) (int32, error) {
 	const lastForOneKey = 3
 	req := &kmsg.FindCoordinatorRequest{Version: lastForOneKey, CoordinatorKey: group}
-	res, err := call[*kmsg.FindCoordinatorResponse](ctx, r, source.AnyBroker, req)
+	res, err := query.Call[*kmsg.FindCoordinatorResponse](ctx, r.connect(source.AnyBroker), req)
 	if err != nil {
 		return -1, err
 	}
@@ -110,26 +106,22 @@ func (r *run) findCoordinator(ctx context.Context, group string) (int32, error) 
 func (r *run) readCoordinator(ctx context.Context, broker int32, groups []*groupRead) {
 	version, err := r.Client.MaxVersion(ctx, broker, kmsg.OffsetFetch)
 	size := groupsPerRequest
-	if version < firstFetchOfMany {
+	if version < query.FirstFetchOfMany {
 		size = 1
 	}
 	for _, share := range []bool{false, true} {
-		fetch := r.fetchOffsets
-		if share {
-			fetch = r.fetchShareOffsets
-		}
 		alike := slices.DeleteFunc(slices.Clone(groups), func(g *groupRead) bool { return g.Share != share })
 		for some := range slices.Chunk(alike, size) {
 			var rows map[string]groupRead
 			if err == nil {
-				rows, err = fetch(ctx, broker, some)
+				rows, err = r.fetchOffsets(ctx, broker, some)
 			}
 			for _, g := range some {
 				row, ok := rows[g.ID]
 				g.Offsets = row.Offsets
 				g.err = row.err
 				if !ok {
-					g.err = cmp.Or(err, errLeftOut)
+					g.err = cmp.Or(err, query.ErrIncomplete)
 				}
 			}
 		}
@@ -146,21 +138,22 @@ func (r *run) addOffset(g *groupRead, code int16, o backup.Offset) {
 	}
 }
 
-// fetchOffsets reads the last committed offsets, without waiting for those of open transactions.
+// fetchOffsets reads groups of one kind. It takes the last committed offsets, without waiting for those of open
+// transactions.
 func (r *run) fetchOffsets(ctx context.Context, broker int32, groups []*groupRead) (map[string]groupRead, error) {
-	req := &kmsg.OffsetFetchRequest{Version: lastFetchByName, Group: groups[0].ID}
+	var names []string
 	for _, g := range groups {
-		req.Groups = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: g.ID, MemberEpoch: -1})
+		names = append(names, g.ID)
 	}
-	res, err := call[*kmsg.OffsetFetchResponse](ctx, r, broker, req)
-	if err != nil {
-		return nil, err
-	}
-	if res.Version < firstFetchOfMany {
-		res.Groups = []kmsg.OffsetFetchResponseGroup{convertOldOffsets(req.Group, res)}
+	var fetched []query.GroupOffsets
+	var err error
+	if groups[0].Share {
+		fetched, err = r.connect(broker).FetchShareOffsets(ctx, names)
+	} else {
+		fetched, _, err = r.connect(broker).FetchOffsets(ctx, names, false)
 	}
 	rows := map[string]groupRead{}
-	for _, row := range res.Groups {
+	for _, row := range fetched {
 		g := groupRead{err: kerr.ErrorForCode(row.ErrorCode)}
 		for _, t := range row.Topics {
 			for _, q := range t.Partitions {
@@ -171,40 +164,5 @@ func (r *run) fetchOffsets(ctx context.Context, broker int32, groups []*groupRea
 		}
 		rows[row.Group] = g
 	}
-	return rows, nil
-}
-
-func convertOldOffsets(group string, res *kmsg.OffsetFetchResponse) kmsg.OffsetFetchResponseGroup {
-	g := kmsg.OffsetFetchResponseGroup{Group: group, ErrorCode: res.ErrorCode}
-	for _, t := range res.Topics {
-		row := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
-		for _, q := range t.Partitions {
-			row.Partitions = append(row.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(q))
-		}
-		g.Topics = append(g.Topics, row)
-	}
-	return g
-}
-
-func (r *run) fetchShareOffsets(ctx context.Context, broker int32, groups []*groupRead) (map[string]groupRead, error) {
-	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
-	for _, g := range groups {
-		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: g.ID})
-	}
-	res, err := call[*kmsg.DescribeShareGroupOffsetsResponse](ctx, r, broker, req)
-	if err != nil {
-		return nil, err
-	}
-	rows := map[string]groupRead{}
-	for _, row := range res.Groups {
-		g := groupRead{err: kerr.ErrorForCode(row.ErrorCode)}
-		for _, t := range row.Topics {
-			for _, q := range t.Partitions {
-				o := backup.Offset{Topic: t.Topic, Partition: q.Partition, Offset: q.StartOffset}
-				r.addOffset(&g, q.ErrorCode, o)
-			}
-		}
-		rows[row.GroupID] = g
-	}
-	return rows, nil
+	return rows, err
 }

@@ -1,18 +1,15 @@
 package capture
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/addon/backup"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 )
 
 // unchecked is the SourceEpoch of a log that must be compared with its source.
@@ -143,57 +140,26 @@ func (r *run) restart(p *partition, reason string) {
 	p.next = p.start
 }
 
-// bound is one of the offsets that ListOffsets returns.
-type bound int
-
-const (
-	logStart bound = iota
-	highWatermark
-	lastStable
+// The offsets of a partition that a backup looks up. Later versions add only lookups in remote storage.
+var (
+	logStart      = query.Lookup{Version: 7, Timestamp: query.Earliest}
+	highWatermark = query.Lookup{Version: 7, Timestamp: query.Latest}
+	lastStable    = query.Lookup{Version: 7, Timestamp: query.Latest, ReadCommitted: true}
 )
 
-func newListOffsetsRequest(parts []*partition, b bound) *kmsg.ListOffsetsRequest {
-	const earliest, latest = -2, -1
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.Version = 7 // later ones add only lookups in remote storage
-	if b == lastStable {
-		req.IsolationLevel = 1
-	}
-	for _, some := range splitByTopic(parts) {
-		t := kmsg.ListOffsetsRequestTopic{Topic: some[0].topic.Name}
-		for _, p := range some {
-			q := kmsg.ListOffsetsRequestTopicPartition{Partition: p.index, CurrentLeaderEpoch: p.epoch}
-			q.Timestamp = latest
-			if b == logStart {
-				q.Timestamp = earliest
-			}
-			t.Partitions = append(t.Partitions, q)
-		}
-		req.Topics = append(req.Topics, t)
-	}
-	return req
-}
-
 // listOffsets makes one attempt. For each partition it either calls use, concurrently, or sets err.
-func (r *run) listOffsets(ctx context.Context, parts []*partition, b bound, use func(*partition, int64)) {
+func (r *run) listOffsets(ctx context.Context, parts []*partition, l query.Lookup, use func(*partition, int64)) {
 	r.askLeaders(parts, func(leader int32, led []*partition) {
-		rows := make(map[partitionKey]*kmsg.ListOffsetsResponseTopicPartition, len(led))
-		res, err := call[*kmsg.ListOffsetsResponse](ctx, r, leader, newListOffsetsRequest(led, b))
-		if err == nil {
-			for _, t := range res.Topics {
-				for i, q := range t.Partitions {
-					rows[partitionKey{t.Topic, q.Partition}] = &t.Partitions[i]
-				}
-			}
-		}
+		var partitions []query.Partition
 		for _, p := range led {
-			switch row := rows[p.key()]; {
-			case row == nil:
-				p.err = cmp.Or(err, errLeftOut)
-			case row.ErrorCode != 0 || row.Offset < 0:
-				p.err = cmp.Or(kerr.ErrorForCode(row.ErrorCode), errLeftOut)
-			default:
-				use(p, row.Offset)
+			partitions = append(partitions, query.Partition{Topic: p.topic.Name, Index: p.index, LeaderEpoch: p.epoch})
+		}
+		offsets, _ := r.connect(leader).ListOffsets(ctx, l, partitions...) // each result repeats the error
+		for i, p := range led {
+			if offsets[i].Err != nil {
+				p.err = offsets[i].Err
+			} else {
+				use(p, offsets[i].Value)
 			}
 		}
 	})

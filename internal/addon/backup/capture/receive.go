@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/addon/backup"
 	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/query"
 )
 
 // maxStaleCopies bounds how often a run copies a partition afresh because compaction was faster.
@@ -33,7 +34,7 @@ func (f *fetcher) receive(ctx context.Context, parts []*partition, res response)
 		case p.err != nil: // its last write failed
 		case row == nil && res.throttle > 0:
 		case row == nil:
-			p.err = errLeftOut
+			p.err = query.ErrIncomplete
 		case row.ErrorCode != 0:
 			p.err = kerr.ErrorForCode(row.ErrorCode)
 		case row.PreferredReadReplica >= 0 && row.PreferredReadReplica != p.replica:
@@ -104,12 +105,12 @@ func (r *run) checkEpoch(ctx context.Context, p *partition) (bool, error) {
 			{Partition: p.index, CurrentLeaderEpoch: p.epoch, LeaderEpoch: last.LeaderEpoch},
 		},
 	}}
-	res, err := call[*kmsg.OffsetForLeaderEpochResponse](ctx, r, p.leader, req)
+	res, err := query.Call[*kmsg.OffsetForLeaderEpochResponse](ctx, r.connect(p.leader), req)
 	if err != nil {
 		return false, err
 	}
 	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
-		return false, errLeftOut
+		return false, query.ErrIncomplete
 	}
 	row := res.Topics[0].Partitions[0]
 	return row.LeaderEpoch == last.LeaderEpoch && row.EndOffset >= p.log.End, kerr.ErrorForCode(row.ErrorCode)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 )
 
@@ -123,7 +124,7 @@ func (r *run) readSizes(ctx context.Context, broker int32, parts []*partition) (
 		t := kmsg.DescribeLogDirsRequestTopic{Topic: some[0].topic.Name, Partitions: listIndexes(some)}
 		req.Topics = append(req.Topics, t)
 	}
-	res, err := call[*kmsg.DescribeLogDirsResponse](ctx, r, broker, req)
+	res, err := query.Call[*kmsg.DescribeLogDirsResponse](ctx, r.connect(broker), req)
 	if err != nil {
 		return nil, err
 	}

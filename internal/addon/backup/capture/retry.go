@@ -13,6 +13,7 @@ import (
 	"weir/internal/addon/mirror/source"
 	"weir/internal/common/base/backoff"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 )
 
 const (
@@ -25,26 +26,20 @@ const (
 	namesPerRequest  = 200
 )
 
-var (
-	errNoLeader = errors.New("no leader is known")
-	errLeftOut  = errors.New("the broker's response is incomplete")
-)
+var errNoLeader = errors.New("no leader is known")
 
-// call sends one request. The error is kerr.UnsupportedVersion if the broker does not know its API.
-func call[R kmsg.Response](ctx context.Context, r *run, broker int32, req kmsg.Request) (R, error) {
-	var none R
-	version, err := r.Client.MaxVersion(ctx, broker, kmsg.Key(req.Key()))
-	if err != nil {
-		return none, err
+// connect returns a client whose error is kerr.UnsupportedVersion if the broker does not know a request's API.
+func (r *run) connect(broker int32) query.Client {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		version, err := r.Client.MaxVersion(ctx, broker, kmsg.Key(req.Key()))
+		if err != nil {
+			return nil, err
+		}
+		if version < 0 {
+			return nil, kerr.UnsupportedVersion
+		}
+		return r.Client.Do(ctx, broker, req)
 	}
-	if version < 0 {
-		return none, kerr.UnsupportedVersion
-	}
-	res, err := r.Client.Do(ctx, broker, req)
-	if err != nil {
-		return none, err
-	}
-	return res.(R), nil
 }
 
 // callEach sends a request to several brokers, and returns a response or an error for each.
@@ -52,7 +47,7 @@ func callEach[R kmsg.Response](ctx context.Context, r *run, brokers []int32, req
 	responses := make([]R, len(brokers))
 	errs := make([]error, len(brokers))
 	clock.All(r.Clock, len(brokers), parallelRequests, func(i int) {
-		responses[i], errs[i] = call[R](ctx, r, brokers[i], req)
+		responses[i], errs[i] = query.Call[R](ctx, r.connect(brokers[i]), req)
 	})
 	return responses, errs
 }
@@ -61,7 +56,7 @@ func callEach[R kmsg.Response](ctx context.Context, r *run, brokers []int32, req
 // response, which a cluster without that API does not give.
 func callAny[R kmsg.Response](ctx context.Context, r *run, req kmsg.Request) (res R, ok bool) {
 	err := r.retry(ctx, func() (err error) {
-		res, err = call[R](ctx, r, source.AnyBroker, req)
+		res, err = query.Call[R](ctx, r.connect(source.AnyBroker), req)
 		ok = err == nil
 		if errors.Is(err, kerr.UnsupportedVersion) {
 			return nil

@@ -17,6 +17,7 @@ import (
 	"weir/internal/addon/backup"
 	"weir/internal/addon/mirror/source"
 	"weir/internal/common/config"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 )
 
@@ -140,7 +141,7 @@ func (r *run) readViews(ctx context.Context) (views, error) {
 	responded := false
 	for i, res := range responses {
 		if errs[i] != nil || res.ErrorCode != 0 || len(res.Brokers) == 0 {
-			v.silence = cmp.Or(errs[i], errLeftOut)
+			v.silence = cmp.Or(errs[i], query.ErrIncomplete)
 			continue
 		}
 		responded = true
@@ -151,7 +152,7 @@ func (r *run) readViews(ctx context.Context) (views, error) {
 		}
 	}
 	if !responded {
-		return v, cmp.Or(v.silence, errLeftOut)
+		return v, cmp.Or(v.silence, query.ErrIncomplete)
 	}
 	return v, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/common/base/backoff"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 )
 
 // markerWait follows the transactions that were open when a cut had read its offsets.
@@ -139,7 +140,7 @@ func (r *run) describeProducers(ctx context.Context, leader int32, parts []*part
 		t := kmsg.DescribeProducersRequestTopic{Topic: some[0].topic.Name, Partitions: listIndexes(some)}
 		req.Topics = append(req.Topics, t)
 	}
-	return call[*kmsg.DescribeProducersResponse](ctx, r, leader, req)
+	return query.Call[*kmsg.DescribeProducersResponse](ctx, r.connect(leader), req)
 }
 
 // askCoordinators adds nothing unless all brokers respond, because a deposed coordinator may be the one that does.

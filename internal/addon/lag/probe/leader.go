@@ -11,18 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/addon/lag"
+	"weir/internal/common/protocol/query"
 )
 
 // The isolation levels of a fetch.
 const (
 	readUncommitted = 0
 	readCommitted   = 1
-)
-
-// The special timestamps of ListOffsets.
-const (
-	earliest      = -2
-	earliestLocal = -4
 )
 
 // The reasons why a leader returns no records.
@@ -34,7 +29,7 @@ var (
 // Leader is a Source that sends requests to one broker, which may run Apache Kafka. It checks its rights first, because
 // brokers log each denial.
 type Leader struct {
-	Send func(context.Context, kmsg.Request) (kmsg.Response, error)
+	Send query.Client
 }
 
 type topicPartition struct {
@@ -56,8 +51,8 @@ func (l Leader) DescribeLogs(ctx context.Context, partitions map[Partition]Polic
 			sized = append(sized, p)
 		}
 	}
-	starts, startsErr := l.listOffsets(ctx, readable, earliest)
-	localStarts, localErr := l.listOffsets(ctx, tiered, earliestLocal)
+	starts, startsErr := l.listOffsets(ctx, readable, query.Earliest)
+	localStarts, localErr := l.listOffsets(ctx, tiered, query.EarliestLocal)
 	sizes, sizesErr := l.readSizes(ctx, sized)
 	logs := map[Partition]Log{}
 	for _, p := range readable {
@@ -109,27 +104,17 @@ func (l Leader) listOffsets(ctx context.Context, partitions []Partition, at int6
 	if len(partitions) == 0 {
 		return nil, nil
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	for name, some := range groupByTopic(partitions) {
-		topic := kmsg.ListOffsetsRequestTopic{Topic: name}
-		for _, p := range some {
-			row := kmsg.NewListOffsetsRequestTopicPartition()
-			row.Partition, row.CurrentLeaderEpoch, row.Timestamp = p.Index, p.LeaderEpoch, at
-			topic.Partitions = append(topic.Partitions, row)
-		}
-		req.Topics = append(req.Topics, topic)
+	asked := make([]query.Partition, len(partitions))
+	for i, p := range partitions {
+		asked[i] = query.Partition{Topic: p.Topic, Index: p.Index, LeaderEpoch: p.LeaderEpoch}
 	}
-	res, err := l.Send(ctx, req)
-	if err != nil {
-		return nil, err
-	}
+	results, err := l.Send.ListOffsets(ctx, query.Lookup{Timestamp: at}, asked...)
 	offsets := map[topicPartition]int64{}
-	for _, t := range res.(*kmsg.ListOffsetsResponse).Topics {
-		for _, p := range t.Partitions {
-			err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
-			if p.ErrorCode == 0 && p.Offset >= 0 {
-				offsets[topicPartition{t.Topic, p.Partition}] = p.Offset
-			}
+	for i, result := range results {
+		if result.Err == nil {
+			offsets[partitions[i].name()] = result.Value
+		} else if !errors.Is(result.Err, query.ErrIncomplete) { // a leader may know no local start
+			err = cmp.Or(err, result.Err)
 		}
 	}
 	return offsets, err

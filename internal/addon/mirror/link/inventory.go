@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/addon/mirror/plan"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/coordinator/groupruntime"
 	"weir/internal/node/coordinator/txnruntime"
 	"weir/internal/node/metadata/image"
@@ -105,19 +106,22 @@ func (r *runner) listLocalGroups(ctx context.Context, broker int32, wanted func(
 func (r *runner) fetchLocalOffsets(ctx context.Context, to Controller, names []string, shares map[string]bool) ([]kmsg.OffsetFetchResponseGroup, error) {
 	var rows []kmsg.OffsetFetchResponseGroup
 	plain, shared := splitShares(names, shares)
+	client := query.Client(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		return callLocal[kmsg.Response](ctx, r, to, req)
+	})
 	for some := range slices.Chunk(plain, groupsPerRequest) {
-		res, err := callLocal[*kmsg.OffsetFetchResponse](ctx, r, to, offsetsRequest(some, false))
+		fetched, _, err := client.FetchOffsets(ctx, some, false)
 		if err != nil {
 			return nil, err
 		}
-		rows = append(rows, res.Groups...)
+		rows = append(rows, fetched...)
 	}
 	for some := range slices.Chunk(shared, groupsPerRequest) {
-		res, err := callLocal[*kmsg.DescribeShareGroupOffsetsResponse](ctx, r, to, shareOffsetsRequest(some))
+		fetched, err := client.FetchShareOffsets(ctx, some)
 		if err != nil {
 			return nil, err
 		}
-		rows = append(rows, shareRows(res)...)
+		rows = append(rows, fetched...)
 	}
 	return rows, nil
 }

@@ -14,6 +14,7 @@ import (
 	"weir/internal/addon/mirror/plan"
 	"weir/internal/addon/mirror/source"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/coordinator/groupruntime"
 	"weir/internal/node/metadata/image"
@@ -23,10 +24,6 @@ const (
 	groupsPerRequest = 100
 	// concurrency is how many requests about groups overlap, so that their round trips do not add up.
 	concurrency = 16
-	// lastFetchByName is the last version of OffsetFetch that names topics, and firstFetchOfMany the first for several groups.
-	lastFetchByName, firstFetchOfMany = 9, 8
-	// latestOffset asks ListOffsets for the high watermark.
-	latestOffset = -1
 	// shareProtocol is the protocol type of share groups.
 	shareProtocol = "share"
 )
@@ -41,6 +38,13 @@ func callSource[R kmsg.Response](ctx context.Context, r *runner, broker int32, r
 	defer r.mu.Unlock()
 	r.next.contact = r.o.Clock.Now()
 	return got.(R), nil
+}
+
+// atSource returns a client that sends its requests through callSource.
+func (r *runner) atSource(broker int32) query.Client {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		return callSource[kmsg.Response](ctx, r, broker, req)
+	}
 }
 
 // hasOfflineOffsets reports whether the source has groups that no broker lists. Its ACLs may hide that.
@@ -193,41 +197,24 @@ func checkGroup(g *kmsg.OffsetFetchResponseGroup, topics map[string]plan.Mirror)
 	return nil
 }
 
-// offsetsRequest asks for all offsets of some groups.
-func offsetsRequest(names []string, stable bool) *kmsg.OffsetFetchRequest {
-	req := &kmsg.OffsetFetchRequest{Version: lastFetchByName, Group: names[0], RequireStable: stable}
-	for _, name := range names {
-		g := kmsg.NewOffsetFetchRequestGroup()
-		g.Group = name
-		req.Groups = append(req.Groups, g)
-	}
-	return req
-}
-
 // fetchOffsets returns a row for each of the first names: all of them, or one if the source is older than Kafka 3.0.
 func (r *runner) fetchOffsets(ctx context.Context, broker int32, names []string, stable bool) ([]kmsg.OffsetFetchResponseGroup, error) {
-	res, err := callSource[*kmsg.OffsetFetchResponse](ctx, r, broker, offsetsRequest(names, stable))
-	if err != nil {
-		return nil, err
+	fetched, isOld, err := r.atSource(broker).FetchOffsets(ctx, names, stable)
+	if err != nil || isOld {
+		return fetched, err
 	}
-	if res.Version < firstFetchOfMany {
-		g := kmsg.OffsetFetchResponseGroup{Group: names[0], ErrorCode: res.ErrorCode}
-		for _, t := range res.Topics {
-			row := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
-			for _, p := range t.Partitions {
-				row.Partitions = append(row.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
-			}
-			g.Topics = append(g.Topics, row)
-		}
-		return []kmsg.OffsetFetchResponseGroup{g}, nil
-	}
-	rows := make([]kmsg.OffsetFetchResponseGroup, len(names))
+	return selectRows(fetched, names)
+}
+
+// selectRows returns the row of each of the names, in their order.
+func selectRows(fetched []query.GroupOffsets, names []string) ([]query.GroupOffsets, error) {
+	rows := make([]query.GroupOffsets, len(names))
 	for i, name := range names {
-		at := slices.IndexFunc(res.Groups, func(g kmsg.OffsetFetchResponseGroup) bool { return g.Group == name })
+		at := slices.IndexFunc(fetched, func(g query.GroupOffsets) bool { return g.Group == name })
 		if at < 0 {
 			return nil, fmt.Errorf("the source's response leaves out group %s", source.Text(name))
 		}
-		rows[i] = res.Groups[at]
+		rows[i] = fetched[at]
 	}
 	return rows, nil
 }
@@ -246,54 +233,34 @@ func (r *runner) readOverrun(ctx context.Context, final []plan.Mirror) (map[uuid
 
 // readSourceEnds returns the source's high watermarks, keyed by the partitions of the mirrors.
 func (r *runner) readSourceEnds(ctx context.Context, mirrors []plan.Mirror) (plan.Ends, error) {
-	requests, topics, missing := map[int32]*kmsg.ListOffsetsRequest{}, map[string]plan.Mirror{}, 0
+	led, ids := map[int32][]query.Partition{}, map[string]uuid.UUID{}
 	for _, m := range mirrors {
-		topics[m.Topic.Name] = m
+		ids[m.Topic.Name] = m.Topic.ID
 		for _, p := range m.Source.Partitions {
 			if p.Leader < 0 {
 				return nil, fmt.Errorf("the source's partition %s-%d has no leader", m.Topic.Name, p.Partition)
 			}
-			if requests[p.Leader] == nil {
-				requests[p.Leader] = kmsg.NewPtrListOffsetsRequest()
-			}
-			req := requests[p.Leader]
-			if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != m.Topic.Name {
-				req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: m.Topic.Name})
-			}
-			row := kmsg.NewListOffsetsRequestTopicPartition()
-			row.Partition, row.Timestamp = p.Partition, latestOffset
-			last := &req.Topics[len(req.Topics)-1]
-			last.Partitions = append(last.Partitions, row)
-			missing++
+			asked := query.Partition{Topic: m.Topic.Name, Index: p.Partition, LeaderEpoch: -1}
+			led[p.Leader] = append(led[p.Leader], asked)
 		}
 	}
-	ends := plan.Ends{}
-	leaders := slices.Sorted(maps.Keys(requests))
-	responses, errs := make([]*kmsg.ListOffsetsResponse, len(leaders)), make([]error, len(leaders))
+	leaders, latest := slices.Sorted(maps.Keys(led)), query.Lookup{Timestamp: query.Latest}
+	offsets, errs := make([][]query.Offset, len(leaders)), make([]error, len(leaders))
 	clock.All(r.o.Clock, len(leaders), concurrency, func(i int) {
-		responses[i], errs[i] = callSource[*kmsg.ListOffsetsResponse](ctx, r, leaders[i], requests[leaders[i]])
+		offsets[i], errs[i] = r.atSource(leaders[i]).ListOffsets(ctx, latest, led[leaders[i]]...)
 	})
-	for i, res := range responses {
-		err := errs[i]
-		if err != nil {
-			return nil, err
+	ends := plan.Ends{}
+	for i, leader := range leaders {
+		if errs[i] != nil {
+			return nil, errs[i]
 		}
-		for _, t := range res.Topics {
-			m, asked := topics[t.Topic]
-			for _, p := range t.Partitions {
-				if p.ErrorCode != 0 {
-					err = kerr.ErrorForCode(p.ErrorCode)
-					return nil, sourceError{fmt.Errorf("read the end of the source's partition %s-%d: %w", source.Text(t.Topic), p.Partition, err)}
-				}
-				if asked {
-					missing--
-					ends[image.PartitionID{Topic: m.Topic.ID, Partition: p.Partition}] = p.Offset
-				}
+		for j, p := range led[leader] {
+			if err := offsets[i][j].Err; err != nil {
+				const format = "read the end of the source's partition %s-%d: %w"
+				return nil, sourceError{fmt.Errorf(format, source.Text(p.Topic), p.Index, err)}
 			}
+			ends[image.PartitionID{Topic: ids[p.Topic], Partition: p.Index}] = offsets[i][j].Value
 		}
-	}
-	if missing != 0 {
-		return nil, errors.New("the source's response to ListOffsets does not match the request")
 	}
 	return ends, nil
 }

@@ -188,7 +188,9 @@ func (r *rig) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	case *kmsg.ListGroupsRequest:
 		return r.listGroupsLocked(), nil
 	case *kmsg.OffsetFetchRequest:
-		return r.fetchLocked(req), nil
+		res := r.fetchLocked(req)
+		res.Version = req.Version
+		return res, nil
 	case *kmsg.DescribeTransactionsRequest:
 		return &kmsg.DescribeTransactionsResponse{TransactionStates: []kmsg.DescribeTransactionsResponseTransactionState{{ErrorCode: r.txnErr}}}, nil
 	case *kmsg.ListTransactionsRequest:
@@ -207,7 +209,8 @@ func (r *rig) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return r.commitLocked(req), nil
 	case *kmsg.DescribeShareGroupOffsetsRequest:
 		row := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: req.Groups[0].GroupID}
-		for _, t := range r.fetchLocked(offsetsRequest([]string{row.GroupID}, false)).Groups[0].Topics {
+		asked := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: row.GroupID}}}
+		for _, t := range r.fetchLocked(asked).Groups[0].Topics {
 			row.Topics = append(row.Topics, shareTopic(t.Topic, r.img.MirrorOf(t.Topic).ID, t.Partitions[0].Offset))
 		}
 		return &kmsg.DescribeShareGroupOffsetsResponse{Groups: []kmsg.DescribeShareGroupOffsetsResponseGroup{row}}, nil

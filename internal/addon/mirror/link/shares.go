@@ -2,7 +2,6 @@ package link
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,47 +24,17 @@ func splitShares(names []string, shares map[string]bool) (plain, shared []string
 	return plain, shared
 }
 
-func shareOffsetsRequest(names []string) *kmsg.DescribeShareGroupOffsetsRequest {
-	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
-	for _, name := range names {
-		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
-	}
-	return req
-}
-
-// shareRows returns start offsets in the form of committed offsets.
-func shareRows(res *kmsg.DescribeShareGroupOffsetsResponse) (rows []kmsg.OffsetFetchResponseGroup) {
-	for _, g := range res.Groups {
-		row := kmsg.OffsetFetchResponseGroup{Group: g.GroupID, ErrorCode: g.ErrorCode}
-		for _, t := range g.Topics {
-			topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
-			for _, p := range t.Partitions {
-				topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition{
-					Partition: p.Partition, Offset: p.StartOffset, LeaderEpoch: p.LeaderEpoch, ErrorCode: p.ErrorCode,
-				})
-			}
-			row.Topics = append(row.Topics, topic)
-		}
-		rows = append(rows, row)
-	}
-	return rows
-}
-
 // fetchShareOffsets returns a row for each of the share groups of a source's broker, or for some and an error.
 func (r *runner) fetchShareOffsets(ctx context.Context, broker int32, names []string) (rows []kmsg.OffsetFetchResponseGroup, _ error) {
 	for some := range slices.Chunk(names, groupsPerRequest) {
-		res, err := callSource[*kmsg.DescribeShareGroupOffsetsResponse](ctx, r, broker, shareOffsetsRequest(some))
+		fetched, err := r.atSource(broker).FetchShareOffsets(ctx, some)
+		if err == nil {
+			fetched, err = selectRows(fetched, some)
+		}
 		if err != nil {
 			return rows, err
 		}
-		got := shareRows(res)
-		for _, name := range some {
-			i := slices.IndexFunc(got, func(g kmsg.OffsetFetchResponseGroup) bool { return g.Group == name })
-			if i < 0 {
-				return rows, errors.New("the source's response to DescribeShareGroupOffsets does not match the request")
-			}
-			rows = append(rows, got[i])
-		}
+		rows = append(rows, fetched...)
 	}
 	return rows, nil
 }

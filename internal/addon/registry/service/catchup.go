@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/addon/registry"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 )
 
@@ -98,7 +99,7 @@ func (s *Service) readToEnd(ctx context.Context) error {
 	ctx, stop := s.during(ctx, l)
 	defer stop()
 	// A new leader's high watermark may be below what was committed. Unlike Fetch, ListOffsets then fails (KIP-207).
-	end, err := s.listOffset(ctx, l, 0, latestOffset)
+	end, err := s.listOffset(ctx, l, 0, query.Latest)
 	if err == nil && end > 0 {
 		_, err = s.awaitOffset(ctx, l, end)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/addon/registry"
 	"weir/internal/common/base/meaning"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/image"
 )
@@ -55,7 +56,7 @@ func (s *Service) repair(ctx context.Context, l leadership) error {
 	if l.node != s.o.NodeID || state == nil {
 		return nil
 	}
-	start, err := s.listOffset(ctx, l, 0, earliestOffset)
+	start, err := s.listOffset(ctx, l, 0, query.Earliest)
 	// Every write skips lost ids. That cannot wait for a client, because a reversal of the mirror forgets its failover.
 	mustSkip := len(state.SkipIDs(gapsOf(s.o.Images.Image()))) > 0 && state.Stats().Schemas > 0
 	if err != nil || start == s.repairedStart && len(state.Repairs()) == 0 && !mustSkip {

@@ -11,6 +11,7 @@ import (
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/sorted"
 	"weir/internal/common/config"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/policy"
 )
@@ -57,11 +58,11 @@ func (s *Service) hasRecords(ctx context.Context, topic string) (found bool, _ e
 				return fmt.Errorf("partition %d has no leader", next)
 			}
 			l := leadership{topic: t.ID, node: p.Leader, epoch: p.LeaderEpoch}
-			start, err := s.listOffsetOf(ctx, topic, l, next, earliestOffset)
+			start, err := s.listOffsetOf(ctx, topic, l, next, query.Earliest)
 			if err != nil {
 				return err
 			}
-			end, err := s.listOffsetOf(ctx, topic, l, next, latestOffset)
+			end, err := s.listOffsetOf(ctx, topic, l, next, query.Latest)
 			if err != nil {
 				return err
 			}

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/addon/registry"
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/records"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/coordinator"
@@ -78,10 +79,10 @@ func (slowLeader) Close() {}
 
 func (l slowLeader) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
 	if time.Now().Before(l.returnsAt) {
-		return nil, errIncomplete
+		return nil, query.ErrIncomplete
 	}
 	rows := make([]kmsg.ListOffsetsResponseTopicPartition, 1)
-	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: rows}}}, nil
+	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: rows}}}, nil
 }
 
 func TestATopicCountsAsEmptyOnlyIfItsLeadersSaySo(t *testing.T) {

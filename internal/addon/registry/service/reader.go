@@ -13,6 +13,7 @@ import (
 	"weir/internal/common/base/backoff"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/coordinator"
 	"weir/internal/node/metadata/image"
@@ -159,7 +160,7 @@ func (r *reader) mayMissTombstones() bool {
 
 // restart goes back to the log's start. Ids that this process has seen stay used, and so does one for each deleted record.
 func (r *reader) restart(ctx context.Context, l leadership) error {
-	start, err := r.s.listOffset(ctx, l, 0, earliestOffset)
+	start, err := r.s.listOffset(ctx, l, 0, query.Earliest)
 	if err != nil {
 		return err
 	}

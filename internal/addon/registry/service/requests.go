@@ -12,24 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/addon/registry"
-	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/coordinator"
 	"weir/internal/node/coordinator/groupruntime"
 	"weir/internal/node/metadata/image"
 )
-
-// The timestamps by which ListOffsets asks for the ends of a log.
-const latestOffset, earliestOffset int64 = -1, -2
-
-var errIncomplete = errors.New("the response is incomplete")
-
-func as[R kmsg.Response](res kmsg.Response, err error) (R, error) {
-	typed, ok := res.(R)
-	if err == nil && !ok {
-		err = fmt.Errorf("unexpected response %T", res)
-	}
-	return typed, err
-}
 
 // errorOf returns nil for the code 0.
 func errorOf(code int16, message *string) error {
@@ -40,42 +27,27 @@ func errorOf(code int16, message *string) error {
 	return err
 }
 
-// send uses a shared connection. A cancelled request fails the others on it, so every caller retries.
-func (s *Service) send(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
+// connect uses a shared connection. A cancelled request fails the others on it, so every caller retries.
+func (s *Service) connect(broker int32) query.Client {
 	s.mu.Lock()
-	node := s.mu.nodes[broker]
-	if node == nil && s.mu.nodes != nil {
-		node = s.o.Connect(broker)
-		s.mu.nodes[broker] = node
+	defer s.mu.Unlock()
+	if s.mu.nodes == nil {
+		return func(context.Context, kmsg.Request) (kmsg.Response, error) {
+			return nil, errors.New("the broker is stopping")
+		}
 	}
-	s.mu.Unlock()
-	if node == nil {
-		return nil, errors.New("the broker is stopping")
+	if s.mu.nodes[broker] == nil {
+		s.mu.nodes[broker] = s.o.Connect(broker)
 	}
-	ctx, cancel := clock.WithTimeout(ctx, s.o.Clock, requestTimeout)
-	defer cancel()
-	return node.Do(ctx, req)
+	return query.Client(s.mu.nodes[broker].Do).WithTimeout(s.o.Clock, requestTimeout)
 }
 
-func (s *Service) fetch(ctx context.Context, node coordinator.Node, l leadership, at position, wait time.Duration) (*kmsg.FetchResponseTopicPartition, error) {
-	ctx, cancel := clock.WithTimeout(ctx, s.o.Clock, wait+operationTimeout)
-	defer cancel()
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.FetchOffset, p.LastFetchedEpoch, p.CurrentLeaderEpoch, p.PartitionMaxBytes = at.next, at.lastEpoch, l.epoch, fetchBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.SessionEpoch, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = -1, -1, int32(wait.Milliseconds()), 1, fetchBytes
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: registry.Topic, TopicID: l.topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	res, err := as[*kmsg.FetchResponse](node.Do(ctx, req))
-	switch {
-	case err != nil:
-		return nil, err
-	case res.ErrorCode != 0:
-		return nil, kerr.ErrorForCode(res.ErrorCode)
-	case len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1:
-		return nil, errIncomplete
-	}
-	row := &res.Topics[0].Partitions[0]
-	return row, kerr.ErrorForCode(row.ErrorCode)
+func (s *Service) fetch(
+	ctx context.Context, node coordinator.Node, l leadership, at position, wait time.Duration,
+) (*kmsg.FetchResponseTopicPartition, error) {
+	leader := query.Client(node.Do).WithTimeout(s.o.Clock, wait+operationTimeout)
+	return leader.FetchOne(ctx, query.Fetch{Topic: registry.Topic, TopicID: l.topic, MaxBytes: fetchBytes, Wait: wait},
+		query.Position{Offset: at.next, LeaderEpoch: l.epoch, LastEpoch: at.lastEpoch})
 }
 
 func (s *Service) listOffset(ctx context.Context, l leadership, partition int32, timestamp int64) (int64, error) {
@@ -88,41 +60,24 @@ func (s *Service) listOffsetOf(
 	if l.node == image.NoLeader {
 		return 0, errNoLeader
 	}
-	p := kmsg.NewListOffsetsRequestTopicPartition()
-	p.Partition, p.Timestamp, p.CurrentLeaderEpoch = partition, timestamp, l.epoch
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
-	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-	res, err := as[*kmsg.ListOffsetsResponse](s.send(ctx, l.node, req))
-	switch {
-	case err != nil:
-		return 0, err
-	case len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1:
-		return 0, errIncomplete
-	}
-	row := res.Topics[0].Partitions[0]
-	return row.Offset, kerr.ErrorForCode(row.ErrorCode)
+	p := query.Partition{Topic: topic, Index: partition, LeaderEpoch: l.epoch}
+	return s.connect(l.node).ListOffset(ctx, p, timestamp)
 }
 
 // describeConfig returns a value as another broker sees it, or "" if that does not know the key.
 func (s *Service) describeConfig(ctx context.Context, broker int32, kind kmsg.ConfigResourceType, name, key string) (string, error) {
-	res, err := as[*kmsg.DescribeConfigsResponse](s.send(ctx, broker, &kmsg.DescribeConfigsRequest{
+	res, err := query.Call[*kmsg.DescribeConfigsResponse](ctx, s.connect(broker), &kmsg.DescribeConfigsRequest{
 		Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: []string{key}}},
-	}))
+	})
 	switch {
 	case err != nil:
 		return "", err
 	case len(res.Resources) != 1:
-		return "", errIncomplete
+		return "", query.ErrIncomplete
 	case res.Resources[0].ErrorCode != 0:
 		return "", fmt.Errorf("describe %s on broker %d: %w", key, broker, kerr.ErrorForCode(res.Resources[0].ErrorCode))
 	}
-	for _, c := range res.Resources[0].Configs {
-		if c.Name == key && c.Value != nil {
-			return *c.Value, nil
-		}
-	}
-	return "", nil
+	return query.ConfigValues(res.Resources[0])[key], nil
 }
 
 func (s *Service) describeMembers(ctx context.Context, img *image.Image, group string) ([]kmsg.DescribeGroupsResponseGroupMember, error) {
@@ -139,12 +94,13 @@ func (s *Service) describeMembers(ctx context.Context, img *image.Image, group s
 		g := s.o.Groups.Describe(ctx, group, version)
 		return g.Members, kerr.ErrorForCode(g.ErrorCode)
 	}
-	res, err := as[*kmsg.DescribeGroupsResponse](s.send(ctx, p.Leader, &kmsg.DescribeGroupsRequest{Version: version, Groups: []string{group}}))
+	req := &kmsg.DescribeGroupsRequest{Version: version, Groups: []string{group}}
+	res, err := query.Call[*kmsg.DescribeGroupsResponse](ctx, s.connect(p.Leader), req)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(res.Groups) != 1:
-		return nil, errIncomplete
+		return nil, query.ErrIncomplete
 	}
 	return res.Groups[0].Members, kerr.ErrorForCode(res.Groups[0].ErrorCode)
 }
@@ -162,12 +118,12 @@ func (s *Service) setConfigs(ctx context.Context, values map[string]string) erro
 func (s *Service) alterConfigs(ctx context.Context, resource kmsg.IncrementalAlterConfigsRequestResource) error {
 	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1}
 	req.Resources = append(req.Resources, resource)
-	res, err := as[*kmsg.IncrementalAlterConfigsResponse](s.o.Controller.Do(ctx, req))
+	res, err := query.Call[*kmsg.IncrementalAlterConfigsResponse](ctx, s.o.Controller.Do, req)
 	switch {
 	case err != nil:
 		return err
 	case len(res.Resources) != 1:
-		return errIncomplete
+		return query.ErrIncomplete
 	}
 	return errorOf(res.Resources[0].ErrorCode, res.Resources[0].ErrorMessage)
 }
@@ -177,14 +133,14 @@ func (s *Service) reassign(ctx context.Context, replicas []int32) error {
 	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
 		Topic: registry.Topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
 	}}
-	res, err := as[*kmsg.AlterPartitionAssignmentsResponse](s.o.Controller.Do(ctx, req))
+	res, err := query.Call[*kmsg.AlterPartitionAssignmentsResponse](ctx, s.o.Controller.Do, req)
 	switch {
 	case err != nil:
 		return err
 	case res.ErrorCode != 0:
 		return errorOf(res.ErrorCode, res.ErrorMessage)
 	case len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1:
-		return errIncomplete
+		return query.ErrIncomplete
 	}
 	row := res.Topics[0].Partitions[0]
 	return errorOf(row.ErrorCode, row.ErrorMessage)
@@ -193,14 +149,14 @@ func (s *Service) reassign(ctx context.Context, replicas []int32) error {
 func (s *Service) electPreferred(ctx context.Context) error {
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.Version, req.Topics = 2, []kmsg.ElectLeadersRequestTopic{{Topic: registry.Topic, Partitions: []int32{0}}}
-	res, err := as[*kmsg.ElectLeadersResponse](s.o.Controller.Do(ctx, req))
+	res, err := query.Call[*kmsg.ElectLeadersResponse](ctx, s.o.Controller.Do, req)
 	switch {
 	case err != nil:
 		return err
 	case res.ErrorCode != 0:
 		return kerr.ErrorForCode(res.ErrorCode)
 	case len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1:
-		return errIncomplete
+		return query.ErrIncomplete
 	}
 	row := res.Topics[0].Partitions[0]
 	return errorOf(row.ErrorCode, row.ErrorMessage)

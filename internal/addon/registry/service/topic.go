@@ -10,6 +10,7 @@ import (
 	"weir/internal/addon/registry"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/config"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/policy"
@@ -86,7 +87,8 @@ func (s *Service) checkOtherPartitions(ctx context.Context, img *image.Image) er
 		if index == 0 {
 			continue
 		}
-		end, err := s.listOffset(ctx, leadership{topic: t.ID, node: p.Leader, epoch: p.LeaderEpoch}, index, latestOffset)
+		l := leadership{topic: t.ID, node: p.Leader, epoch: p.LeaderEpoch}
+		end, err := s.listOffset(ctx, l, index, query.Latest)
 		if err != nil {
 			return err
 		}

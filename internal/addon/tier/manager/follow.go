@@ -7,33 +7,29 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/addon/tier"
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/notice"
 	"weir/internal/common/config"
-	"weir/internal/node/coordinator"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/metadata/image"
 )
 
 const (
 	fetchBytes          = 4 << 20
 	fetchPartitionBytes = 1 << 20
-	// The timestamps by which ListOffsets asks for the ends of a log.
-	latestOffset, earliestOffset int64 = -1, -2
 )
-
-var errNoPartition = errors.New("the response lacks the partition")
 
 // follower reads the feeds that one broker leads, as a consumer.
 type follower struct {
 	m      *Manager
 	feeds  []*feed
 	stop   context.CancelFunc
-	node   coordinator.Node
+	leader query.Client
 	failed map[*feed]*retry
 }
 
@@ -66,8 +62,9 @@ func (m *Manager) assignFollowers(ctx context.Context) {
 		f := &follower{m: m, feeds: wanted[leader], stop: stop, failed: map[*feed]*retry{}}
 		m.followers[leader] = f
 		m.start(func() {
-			f.node = m.o.Connect(leader, fmt.Sprintf("broker-%d-remote-log-metadata-reader", m.o.NodeID))
-			defer f.node.Close()
+			node := m.o.Connect(leader, fmt.Sprintf("broker-%d-remote-log-metadata-reader", m.o.NodeID))
+			defer node.Close()
+			f.leader = node.Do
 			for ctx.Err() == nil {
 				f.poll(ctx)
 			}
@@ -97,88 +94,52 @@ func (f *follower) poll(ctx context.Context) {
 		clock.Sleep(ctx, f.m.o.Clock, wait)
 		return
 	}
-	f.fetch(ctx, positioned, int32(wait.Milliseconds())+1)
+	f.fetch(ctx, positioned, wait+time.Millisecond)
 }
 
 // findEnds asks where feeds start and end. A fetch would not do for the end: the high watermark of a new leader may be
 // below what was committed, and only ListOffsets says so (KIP-207).
 func (f *follower) findEnds(ctx context.Context, feeds []*feed) {
-	starts, startErrs := f.listOffsets(ctx, feeds, earliestOffset)
-	ends, endErrs := f.listOffsets(ctx, feeds, latestOffset)
-	for i, x := range feeds {
-		if err := cmp.Or(startErrs[i], endErrs[i]); err != nil {
-			f.record(ctx, x, err)
-		} else {
-			f.m.advance(x, startPosition, position{next: starts[i], lastEpoch: -1, end: ends[i]}, nil)
-		}
-	}
-}
-
-func (f *follower) listOffsets(ctx context.Context, feeds []*feed, timestamp int64) ([]int64, []error) {
-	topic := kmsg.ListOffsetsRequestTopic{Topic: tier.MetadataTopic}
+	var partitions []query.Partition
 	for _, x := range feeds {
-		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.Timestamp, p.CurrentLeaderEpoch = x.id.Partition, timestamp, f.m.leaderEpoch(x)
-		topic.Partitions = append(topic.Partitions, p)
+		p := query.Partition{Topic: tier.MetadataTopic, Index: x.id.Partition, LeaderEpoch: f.m.leaderEpoch(x)}
+		partitions = append(partitions, p)
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.Topics = -1, []kmsg.ListOffsetsRequestTopic{topic}
-	res, err := request[*kmsg.ListOffsetsResponse](ctx, f.m, f.node, req, 0)
-	offsets, errs := make([]int64, len(feeds)), make([]error, len(feeds))
+	leader := f.leader.WithTimeout(f.m.o.Clock, f.m.o.RequestTimeout)
+	// Each result repeats the error of its request.
+	starts, _ := leader.ListOffsets(ctx, query.Lookup{Timestamp: query.Earliest}, partitions...)
+	ends, _ := leader.ListOffsets(ctx, query.Lookup{Timestamp: query.Latest}, partitions...)
 	for i, x := range feeds {
-		if errs[i] = err; err != nil {
-			continue
-		}
-		errs[i] = errNoPartition
-		for _, t := range res.Topics {
-			for _, p := range t.Partitions {
-				if p.Partition == x.id.Partition && (p.ErrorCode != 0 || p.Offset >= 0) {
-					offsets[i], errs[i] = p.Offset, kerr.ErrorForCode(p.ErrorCode)
-				}
-			}
-		}
-	}
-	return offsets, errs
-}
-
-func (f *follower) fetch(ctx context.Context, feeds []*feed, waitMs int32) {
-	topic := kmsg.FetchRequestTopic{Topic: tier.MetadataTopic, TopicID: feeds[0].id.Topic}
-	positions := make([]position, len(feeds))
-	for i, x := range feeds {
-		positions[i] = x.position()
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.PartitionMaxBytes, p.CurrentLeaderEpoch = x.id.Partition, fetchPartitionBytes, f.m.leaderEpoch(x)
-		p.FetchOffset, p.LastFetchedEpoch = positions[i].next, positions[i].lastEpoch
-		topic.Partitions = append(topic.Partitions, p)
-	}
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.SessionEpoch, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = -1, -1, waitMs, 1, fetchBytes
-	req.Topics = []kmsg.FetchRequestTopic{topic}
-	res, err := request[*kmsg.FetchResponse](ctx, f.m, f.node, req, f.m.o.FetchWait)
-	rows := map[int32]*kmsg.FetchResponseTopicPartition{}
-	if err == nil {
-		err = kerr.ErrorForCode(res.ErrorCode)
-		for _, t := range res.Topics {
-			for i := range t.Partitions {
-				rows[t.Partitions[i].Partition] = &t.Partitions[i]
-			}
-		}
-	}
-	for i, x := range feeds {
-		if err != nil {
+		if err := cmp.Or(starts[i].Err, ends[i].Err); err != nil {
 			f.record(ctx, x, err)
 		} else {
-			f.record(ctx, x, f.apply(x, positions[i], rows[x.id.Partition]))
+			f.m.advance(x, startPosition, position{next: starts[i].Value, lastEpoch: -1, end: ends[i].Value}, nil)
 		}
+	}
+}
+
+func (f *follower) fetch(ctx context.Context, feeds []*feed, wait time.Duration) {
+	positions, from := make([]position, len(feeds)), make([]query.Position, len(feeds))
+	for i, x := range feeds {
+		at := x.position()
+		positions[i] = at
+		from[i] = query.Position{
+			Index: x.id.Partition, Offset: at.next, LeaderEpoch: f.m.leaderEpoch(x), LastEpoch: at.lastEpoch,
+		}
+	}
+	leader := f.leader.WithTimeout(f.m.o.Clock, f.m.o.RequestTimeout+f.m.o.FetchWait)
+	results := leader.Fetch(ctx, query.Fetch{
+		Topic: tier.MetadataTopic, TopicID: feeds[0].id.Topic,
+		MaxBytes: fetchBytes, PartitionBytes: fetchPartitionBytes, Wait: wait,
+	}, from...)
+	for i, x := range feeds {
+		f.record(ctx, x, f.apply(x, positions[i], results[i]))
 	}
 }
 
 // apply takes one partition of a fetch response.
-func (f *follower) apply(x *feed, at position, row *kmsg.FetchResponseTopicPartition) error {
-	if row == nil {
-		return errNoPartition
-	}
-	err := kerr.ErrorForCode(row.ErrorCode)
+func (f *follower) apply(x *feed, at position, fetched query.Fetched) error {
+	row, err := fetched.Row, fetched.Err
 	if errors.Is(err, kerr.OffsetOutOfRange) || err == nil && row.DivergingEpoch.EndOffset >= 0 {
 		f.m.reload(x, at)
 		return errors.New("the partition has lost records, and is read again")

@@ -26,6 +26,7 @@ import (
 	"weir/internal/common/base/vfs/memfs"
 	"weir/internal/common/config"
 	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/records"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/coordinator"
@@ -297,10 +298,12 @@ func (r *rig) Do(ctx context.Context, req kmsg.Request) (res kmsg.Response, err 
 		res = &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{row}}}}
 	case *kmsg.ListOffsetsRequest:
 		var row kmsg.ListOffsetsResponseTopicPartition
-		if req.Topics[0].Partitions[0].Timestamp == latestOffset {
+		if req.Topics[0].Partitions[0].Timestamp == query.Latest {
 			row.Offset = r.records()
 		}
-		res = &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: []kmsg.ListOffsetsResponseTopicPartition{row}}}}
+		res = &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{
+			{Topic: req.Topics[0].Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{row}},
+		}}
 	case *kmsg.FetchRequest:
 		row := r.serveFetch(ctx, req.Topics[0].Partitions[0].FetchOffset, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 		res = &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{row}}}}

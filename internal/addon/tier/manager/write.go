@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,21 +13,10 @@ import (
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/notice"
 	"weir/internal/common/protocol/batch"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/coordinator"
 	"weir/internal/node/metadata/image"
 )
-
-// request sends a request that may take wait longer than others.
-func request[R kmsg.Response](ctx context.Context, m *Manager, node coordinator.Node, req kmsg.Request, wait time.Duration) (R, error) {
-	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, m.o.RequestTimeout+wait)
-	defer cancel()
-	res, err := node.Do(ctx, req)
-	typed, ok := res.(R)
-	if err == nil && !ok {
-		err = fmt.Errorf("unexpected response %T", res)
-	}
-	return typed, err
-}
 
 // writeError is a failed write to the metadata topic. Most are caused by an election, and are reported only if they last.
 type writeError struct {
@@ -109,20 +97,21 @@ func (m *Manager) produce(ctx context.Context, to image.PartitionID, records []b
 		return 0, kerr.LeaderNotAvailable
 	}
 	node := m.borrow(p.Leader)
-	res, err := request[*kmsg.ProduceResponse](ctx, m, node, &kmsg.ProduceRequest{
+	leader := query.Client(node.Do).WithTimeout(m.o.Clock, 2*m.o.RequestTimeout) // the leader may wait for half of it
+	res, err := query.Call[*kmsg.ProduceResponse](ctx, leader, &kmsg.ProduceRequest{
 		Acks: -1, TimeoutMillis: int32(m.o.RequestTimeout.Milliseconds()),
 		Topics: []kmsg.ProduceRequestTopic{{
 			Topic: tier.MetadataTopic, TopicID: to.Topic,
 			Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: to.Partition, Records: records}},
 		}},
-	}, m.o.RequestTimeout)
+	})
 	if err != nil {
 		node.Close()
 		return 0, err
 	}
 	m.giveBack(p.Leader, node)
 	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
-		return 0, errNoPartition
+		return 0, query.ErrIncomplete
 	}
 	row := res.Topics[0].Partitions[0]
 	return row.BaseOffset, kerr.ErrorForCode(row.ErrorCode)

@@ -7,9 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metrics"
 )
@@ -45,13 +44,17 @@ func (node *Node) fillEndOffsets(ctx context.Context, img *image.Image, ends end
 			c := node.Peers.ConnectForMetrics(leader)
 			defer c.Close()
 			for some := range slices.Chunk(remote[leader], endOffsetsPerRequest) {
-				res, err := c.Do(ctx, endOffsetsRequest(img, some))
+				offsets, err := listEndOffsets(ctx, c.Do, img, some)
 				if err != nil {
 					node.Logger.Debug("no end offsets for the metrics", "leader", leader, "err", err)
 					return
 				}
 				mu.Lock()
-				ends.take(img, res.(*kmsg.ListOffsetsResponse))
+				for i, offset := range offsets {
+					if offset.Err == nil {
+						ends[some[i]] = offset.Value
+					}
+				}
 				mu.Unlock()
 			}
 		})
@@ -59,34 +62,15 @@ func (node *Node) fillEndOffsets(ctx context.Context, img *image.Image, ends end
 	all.Wait(node.Clock)
 }
 
-func endOffsetsRequest(img *image.Image, ids []image.PartitionID) *kmsg.ListOffsetsRequest {
-	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
-	for _, id := range ids {
+func listEndOffsets(
+	ctx context.Context, leader query.Client, img *image.Image, ids []image.PartitionID,
+) ([]query.Offset, error) {
+	partitions := make([]query.Partition, len(ids))
+	for i, id := range ids {
 		t, _ := img.TopicByID(id.Topic)
-		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.CurrentLeaderEpoch, p.Timestamp = id.Partition, img.Partition(id).LeaderEpoch, -1
-		byTopic[t.Name] = append(byTopic[t.Name], p)
+		partitions[i] = query.Partition{Topic: t.Name, Index: id.Partition, LeaderEpoch: img.Partition(id).LeaderEpoch}
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1 // as a consumer, which gets the high watermark
-	for name, partitions := range byTopic {
-		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: name, Partitions: partitions})
-	}
-	return req
-}
-
-func (ends endOffsets) take(img *image.Image, res *kmsg.ListOffsetsResponse) {
-	for _, row := range res.Topics {
-		t, ok := img.Topic(row.Topic)
-		if !ok {
-			continue
-		}
-		for _, p := range row.Partitions {
-			if id := (image.PartitionID{Topic: t.ID, Partition: p.Partition}); ends[id] == metrics.Unknown && p.ErrorCode == 0 && p.Offset >= 0 {
-				ends[id] = p.Offset
-			}
-		}
-	}
+	return leader.ListOffsets(ctx, query.Lookup{Timestamp: query.Latest}, partitions...)
 }
 
 // ReadEndOffsets asks the leaders for the ends of partitions, as a scrape does. An end that none reports is metrics.Unknown.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/common/protocol/wire"
-	"weir/internal/node/coordinator"
 	"weir/internal/node/metadata/image"
 )
 
@@ -71,7 +71,7 @@ func (o *Options) askLeader(
 	defer cancel()
 	// A consumer would be told that the epochs of a restored or promoted partition end where its copying did.
 	req := &kmsg.OffsetForLeaderEpochRequest{ReplicaID: o.NodeID, Topics: topics}
-	res, err := coordinator.Call[*kmsg.OffsetForLeaderEpochResponse](ctx, node, req)
+	res, err := query.Call[*kmsg.OffsetForLeaderEpochResponse](ctx, node.Do, req)
 	if err != nil {
 		o.Logger.Debug("group coordinator: a leader did not report its offsets", "leader", leader, "err", err)
 		return nil

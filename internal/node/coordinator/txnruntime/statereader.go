@@ -7,22 +7,15 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/common/base/clock"
 	"weir/internal/common/protocol/batch"
-	"weir/internal/node/coordinator"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/coordinator/txn"
 	"weir/internal/node/metadata/image"
 )
 
-const (
-	fetchBytes = 1 << 20
-	// Timestamps of ListOffsets.
-	latestOffset, earliestOffset = -1, -2
-)
-
-var errMissingRow = errors.New("the response lacks the partition")
+const fetchBytes = 1 << 20
 
 // stateReader reads one partition of __transaction_state from one leader, as a consumer does. ListTransactions would be cheaper,
 // but it has no past outcomes, and silently leaves out what the broker may not see.
@@ -72,49 +65,25 @@ func (r *stateReader) readToEnd(ctx context.Context, leader int32) error {
 	defer node.Close()
 	ctx, cancel := clock.WithTimeout(ctx, r.c.o.Clock, r.c.o.Timeout)
 	defer cancel()
+	client, p := query.Client(node.Do), query.Partition{Topic: Topic, Index: r.id.Partition, LeaderEpoch: r.epoch}
 	// Unlike a fetch, this fails while a new leader's high watermark is below what was committed.
-	end, err := r.listOffset(ctx, node, latestOffset)
+	end, err := client.ListOffset(ctx, p, query.Latest)
 	for err == nil && r.next < end {
 		// The end moves on, because compaction may replace an unread record with a later one.
-		if end, err = r.fetch(ctx, node); errors.Is(err, kerr.OffsetOutOfRange) {
-			r.next, err = r.listOffset(ctx, node, earliestOffset)
+		if end, err = r.fetch(ctx, client); errors.Is(err, kerr.OffsetOutOfRange) {
+			r.next, err = client.ListOffset(ctx, p, query.Earliest)
 			end = r.next + 1
 		}
 	}
 	return err
 }
 
-func (r *stateReader) listOffset(ctx context.Context, node Node, timestamp int64) (int64, error) {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{
-		{Partition: r.id.Partition, CurrentLeaderEpoch: r.epoch, Timestamp: timestamp},
-	}}}
-	res, err := coordinator.Call[*kmsg.ListOffsetsResponse](ctx, node, req)
-	if err != nil {
-		return 0, err
-	}
-	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
-		return 0, errMissingRow
-	}
-	p := res.Topics[0].Partitions[0]
-	return p.Offset, kerr.ErrorForCode(p.ErrorCode)
-}
-
 // fetch adds the next records to the history, and returns the high watermark.
-func (r *stateReader) fetch(ctx context.Context, node Node) (int64, error) {
-	req, row := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	row.Partition, row.CurrentLeaderEpoch, row.FetchOffset, row.PartitionMaxBytes = r.id.Partition, r.epoch, r.next, fetchBytes
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: Topic, TopicID: r.id.Topic, Partitions: []kmsg.FetchRequestTopicPartition{row}}}
-	res, err := coordinator.Call[*kmsg.FetchResponse](ctx, node, req)
+func (r *stateReader) fetch(ctx context.Context, client query.Client) (int64, error) {
+	p, err := client.FetchOne(ctx, query.Fetch{Topic: Topic, TopicID: r.id.Topic, MaxBytes: fetchBytes},
+		query.Position{Index: r.id.Partition, Offset: r.next, LeaderEpoch: r.epoch, LastEpoch: -1})
 	if err != nil {
 		return 0, err
-	}
-	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
-		return 0, errors.Join(errMissingRow, kerr.ErrorForCode(res.ErrorCode))
-	}
-	p := &res.Topics[0].Partitions[0]
-	if p.ErrorCode != 0 {
-		return 0, kerr.ErrorForCode(p.ErrorCode)
 	}
 	return p.HighWatermark, r.advance(p.RecordBatches, p.HighWatermark)
 }

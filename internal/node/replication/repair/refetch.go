@@ -9,9 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/common/base/clock"
+	"weir/internal/common/protocol/query"
 	"weir/internal/node/replication/partition"
 	"weir/internal/node/storage"
 )
@@ -97,25 +96,10 @@ func (m *Repairer) applyPatch(job *job, d *storage.Damage, patch *storage.Patch,
 
 // fetchCommitted returns batches from an offset on, valid until the next request to peer.
 func (m *Repairer) fetchCommitted(ctx context.Context, peer Peer, r *partition.Replica, offset int64) ([]byte, error) {
-	req, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.ID(), offset, refetchBytes
-	req.ReplicaID, req.MaxBytes = -1, refetchBytes
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic(), TopicID: r.TopicID(), Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, refetchTimeout)
-	defer cancel()
-	response, err := peer.Do(ctx, req)
+	client := query.Client(peer.Do).WithTimeout(m.o.Clock, refetchTimeout)
+	got, err := client.FetchOne(ctx, query.Fetch{Topic: r.Topic(), TopicID: r.TopicID(), MaxBytes: refetchBytes},
+		query.Position{Index: r.ID(), Offset: offset, LeaderEpoch: -1, LastEpoch: -1})
 	if err != nil {
-		return nil, err
-	}
-	res := response.(*kmsg.FetchResponse)
-	if err := kerr.ErrorForCode(res.ErrorCode); err != nil {
-		return nil, err
-	}
-	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
-		return nil, errors.New("its response lacks the partition")
-	}
-	got := res.Topics[0].Partitions[0]
-	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
 		return nil, err
 	}
 	if len(got.RecordBatches) == 0 {
