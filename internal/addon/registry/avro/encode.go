@@ -44,7 +44,7 @@ func (s *parsed) EncodeEdited(value []byte, former []Branch) ([]byte, error) {
 	if err := schema.CheckJSON(value); err != nil {
 		return nil, err
 	}
-	n, err := (&jsonReader{string(value) + " ", schema.MaxDepth}).read(0)
+	n, err := splitJSON(string(value), schema.MaxDepth)
 	if err != nil {
 		return nil, err
 	}

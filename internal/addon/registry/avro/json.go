@@ -1,7 +1,9 @@
 package avro
 
 import (
+	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"strings"
@@ -53,77 +55,65 @@ func parseJSON(text string, maxDepth int) (node, error) {
 	} else if err != nil {
 		return node{}, err
 	}
-	return (&jsonReader{text + " ", maxDepth}).read(0)
+	return splitJSON(text, maxDepth)
 }
 
-// jsonReader splits JSON that is known to be valid and to end with a space.
+// splitJSON takes a text that is valid for encoding/json, which allows repeated keys and unpaired surrogates.
+func splitJSON(text string, maxDepth int) (node, error) {
+	tokens := jsontext.NewDecoder(bytes.NewBufferString(text),
+		jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	return jsonReader{tokens, text, maxDepth}.read()
+}
+
+// jsonReader builds nodes from the tokens of a text.
 type jsonReader struct {
-	rest     string
+	tokens   *jsontext.Decoder
+	text     string
 	maxDepth int
 }
 
-const separators = " \t\r\n,:"
-
-func (r *jsonReader) peek() byte {
-	r.rest = strings.TrimLeft(r.rest, separators)
-	return r.rest[0]
-}
-
-func (r *jsonReader) read(depth int) (n node, err error) {
-	first := r.peek()
-	start := r.rest
-	switch first {
+func (r jsonReader) read() (n node, _ error) {
+	start := r.tokens.InputOffset()
+	token, err := r.tokens.ReadToken()
+	switch kind := token.Kind(); kind {
 	case '{', '[':
-		n.items, err = r.readItems(first == '{', depth+1)
+		n.items, err = r.readItems(kind == '{')
 	case '"':
-		n.text, err = r.readString()
-	default:
-		r.rest = r.rest[strings.IndexAny(r.rest, separators+"]}"):]
+		n.text = token.String()
 	}
-	n.raw = start[:len(start)-len(r.rest)]
+	n.raw = strings.TrimLeft(r.text[start:r.tokens.InputOffset()], " \t\r\n,:")
 	return n, err
 }
 
-func (r *jsonReader) readString() (string, error) {
-	quoted := r.rest[:quotedLength(r.rest)]
-	r.rest = r.rest[len(quoted):]
-	if !strings.Contains(quoted, `\`) {
-		return quoted[1 : len(quoted)-1], nil
-	}
-	var text string
-	err := json.Unmarshal([]byte(quoted), &text)
-	return text, err
-}
-
 // readItems gives a repeated key its first position and its last value, as Java does.
-func (r *jsonReader) readItems(object bool, depth int) (items []node, err error) {
-	if depth > r.maxDepth {
+func (r jsonReader) readItems(object bool) (items []node, err error) {
+	if r.tokens.StackDepth() > r.maxDepth {
 		return nil, fmt.Errorf("%w: the JSON is nested more than %d levels deep", schema.ErrLimit, r.maxDepth)
 	}
 	positions := map[string]int{}
-	for r.rest = r.rest[1:]; !strings.ContainsRune("]}", rune(r.peek())); {
-		key := ""
+	for r.tokens.PeekKind() != ']' && r.tokens.PeekKind() != '}' {
+		var name node
 		if object {
-			if key, err = r.readString(); err != nil {
+			if name, err = r.read(); err != nil {
 				return nil, err
 			}
 		}
-		item, err := r.read(depth)
+		item, err := r.read()
 		if err != nil {
 			return nil, err
 		}
-		item.key = key
-		if i, repeated := positions[key]; repeated {
+		item.key = name.text
+		if i, repeated := positions[item.key]; repeated {
 			items[i] = item
 			continue
 		}
 		if object {
-			positions[key] = len(items)
+			positions[item.key] = len(items)
 		}
 		items = append(items, item)
 	}
-	r.rest = r.rest[1:]
-	return items, nil
+	_, err = r.tokens.ReadToken()
+	return items, err
 }
 
 // quotedLength returns the length of the JSON string that text begins with.
