@@ -32,7 +32,7 @@ const noProtections = "the brokers run Apache Kafka, which cannot protect topics
 
 func (p *Plan) planTopics(spec *Spec, state *State) {
 	newPrefixes := p.planPrefixes(spec, state.Policy)
-	created := map[string]string{}
+	created := topic.NewNames{}
 	judge := countDeclaredSubjects(state.Judge, spec)
 	for _, name := range sortKeys(spec.Topics) {
 		want := spec.Topics[name]
@@ -90,18 +90,11 @@ func (p *Plan) postponeForNewTopics(state *State) {
 	p.Unprotect = early
 }
 
-// planCreation notes the topic in created, under the name that brokers compare.
-func (p *Plan) planCreation(judge admin.Judge, t Topic, created map[string]string) {
-	if admin.InternalContent(t.Name) != "" {
-		p.refusef(t.At, "the brokers create %s themselves, with the partitions and settings that it needs", t.Name)
+func (p *Plan) planCreation(judge admin.Judge, t Topic, created topic.NewNames) {
+	if err := created.Add(t.Name); err != nil {
+		p.refusef(t.At, "%v", err)
 		return
 	}
-	compared := strings.ReplaceAll(t.Name, ".", "_")
-	if other := created[compared]; other != "" {
-		p.refusef(t.At, "topic %s collides with %s, because brokers treat '.' and '_' alike", t.Name, other)
-		return
-	}
-	created[compared] = t.Name
 	var details []string
 	if t.Partitions > 0 {
 		details = append(details, fmt.Sprintf("partitions=%d", t.Partitions))

@@ -36,19 +36,20 @@ func CheckName(name string) error {
 	return nil
 }
 
-// checkNames also refuses names that collide, because the controller compares each only with the existing topics.
-func checkNames(names []string) error {
-	compared := map[string]string{}
-	for _, name := range names {
-		if err := CheckName(name); err != nil {
-			return err
-		}
-		key := strings.ReplaceAll(name, ".", "_")
-		if other, isTaken := compared[key]; isTaken {
-			return admin.Refusef("topic %s collides with %s, because brokers treat '.' and '_' alike", name, other)
-		}
-		compared[key] = name
+// NewNames holds the names of topics that are created together, by the spelling that brokers compare.
+type NewNames map[string]string
+
+// Add is CheckName that also refuses a name that collides with an earlier one, because the controller compares each
+// only with the existing topics.
+func (n NewNames) Add(name string) error {
+	if err := CheckName(name); err != nil {
+		return err
 	}
+	key := strings.ReplaceAll(name, ".", "_")
+	if other, isTaken := n[key]; isTaken {
+		return admin.Refusef("topic %s collides with %s, because brokers treat '.' and '_' alike", name, other)
+	}
+	n[key] = name
 	return nil
 }
 
@@ -77,8 +78,11 @@ func PlanCreation(ctx context.Context, c *client.Client, request kmsg.CreateTopi
 func PlanCreations(
 	ctx context.Context, c *client.Client, shape kmsg.CreateTopicsRequestTopic, names []string,
 ) (plans []*Creation, refused []admin.TopicResult, _ error) {
-	if err := checkNames(names); err != nil {
-		return nil, nil, err
+	added := NewNames{}
+	for _, name := range names {
+		if err := added.Add(name); err != nil {
+			return nil, nil, err
+		}
 	}
 	partitions, count := shape.NumPartitions, countPerRequest(shape, shape.NumPartitions)
 	if partitions < 0 {

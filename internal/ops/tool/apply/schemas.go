@@ -68,6 +68,7 @@ func unwrapRequest(v *manifest.Version) error {
 	if !isWrapped {
 		return err
 	}
+	// Unwrap has dropped the members of metadata and rules that its types do not know, but the registry stores them.
 	var request registry.Definition
 	if err := json.Unmarshal([]byte(v.Text), &request); err != nil {
 		return err
