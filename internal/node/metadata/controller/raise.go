@@ -12,8 +12,9 @@ import (
 	"weir/internal/node/metadata/standing"
 )
 
-// Internal topics with one replica are the classic trap: one dead broker stops every consumer. They are created with as many
-// replicas as there are brokers, and when a cluster grows they raise their own replication factor (availability promise D3).
+// Internal topics are created with as many replicas as there are brokers, and gain more as the cluster grows, or one
+// dead broker would stop every consumer. Other topics grow through the balancer (see growth.go). These do not, so that
+// their copies wait for no survey of the disks, no other move and no throttle.
 
 // RaisedTopic is a topic that raises its replication factor as brokers join.
 type RaisedTopic struct {
