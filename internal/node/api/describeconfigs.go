@@ -18,6 +18,7 @@ import (
 	"weir/internal/common/protocol/wire"
 	"weir/internal/common/security/acl"
 	"weir/internal/node/metadata/image"
+	"weir/internal/node/metadata/policy"
 	"weir/internal/node/network"
 )
 
@@ -49,6 +50,8 @@ func (h *DescribeConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) w
 	res := responseTo[*kmsg.DescribeConfigsResponse](r)
 	img, eff := h.Images.Image(), h.Configs.Effective()
 	broker := brokerEntries{own: sync.OnceValue(eff.DescribeBroker), defaults: sync.OnceValue(eff.DescribeClusterDefault)}
+	broker.settings = eff
+	broker.inherited = sync.OnceValue(func() policy.Inheritance { return policy.Inherit(img, eff) })
 	broker.reports = bindReports(ctx, c, h.Reports)
 	for i := range req.Resources {
 		q := &req.Resources[i]
@@ -115,7 +118,9 @@ func describeCaller(c *Call, wanted map[string]bool) (entries []config.Entry) {
 
 // brokerEntries builds the hundreds of broker keys once, however often a request names the broker.
 type brokerEntries struct {
+	settings      *config.Effective
 	own, defaults func() []config.Entry
+	inherited     func() policy.Inheritance // walks all brokers
 	reports       requestReports
 }
 
@@ -135,7 +140,7 @@ func refuseConfigs(req *kmsg.DescribeConfigsRequest, err error) wire.Response {
 }
 
 func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
-	eff := h.Configs.Effective()
+	eff := broker.settings
 	switch q.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		if reason := config.InvalidTopicName(q.ResourceName); reason != "" {
@@ -145,7 +150,7 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if !ok {
 			return nil, kerr.UnknownTopicOrPartition
 		}
-		entries := describeTopicSettings(img, eff, t.Name)
+		entries := describeTopicSettings(img, eff, broker.inherited(), t.Name)
 		reports := append(mirrorSummary(img, t), reportProtection(img))
 		return appendReports(entries, append(reports, broker.reports.topic...), q.ConfigNames, t)
 	case kmsg.ConfigResourceTypeBroker:

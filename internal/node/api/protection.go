@@ -21,9 +21,11 @@ func reportProtection(img *image.Image) reportReader {
 }
 
 // describeTopicSettings shows the cluster's defaults in place of the broker's shorter ones, but not as overrides.
-func describeTopicSettings(img *image.Image, broker *config.Effective, topic string) []config.Entry {
+func describeTopicSettings(
+	img *image.Image, broker *config.Effective, inherited policy.Inheritance, topic string,
+) []config.Entry {
 	entries := broker.DescribeTopic(img.Configs(image.ResourceTopic, topic))
-	_, replaced := policy.Inherit(img, broker).ApplyFloor(img, topic)
+	_, replaced := inherited.ApplyFloor(img, topic)
 	for i, entry := range entries {
 		value, isReplaced := replaced[entry.Name]
 		if !isReplaced {

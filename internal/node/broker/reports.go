@@ -96,8 +96,8 @@ func (b *Broker) reports() []api.Report {
 		{
 			Key: meaning.ReportCleanupSuspended, Doc: "Whether an invalid setting has stopped the topic's cleanup.",
 			Topics: func(*api.Call) func(*image.Topic) any {
-				img, settings := b.image(), b.eff()
-				return func(t *image.Topic) any { return observe.ResolveTopic(img, settings, t.Name).CleanupSuspended }
+				resolve := observe.NewTopicResolver(b.image(), b.eff())
+				return func(t *image.Topic) any { return resolve(t.Name).CleanupSuspended }
 			},
 		},
 	}

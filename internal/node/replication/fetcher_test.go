@@ -42,7 +42,7 @@ func newLeader(t *testing.T, c clock.Clock) *fakeLeader {
 	t.Helper()
 	e := newEnv(t)
 	o := storagetest.Options("a", 0)
-	o.Config, o.Clock = e.topicConfig(e.img, "a"), c
+	o.Config, o.Clock = e.TopicDefaults(), c
 	l := &fakeLeader{changed: make(chan struct{}, 1)}
 	l.Replica = partitiontest.New(t, storagetest.Open(t, o), partition.Options{TopicID: t1, Self: 2, Clock: c})
 	l.Replica.Watch(l)

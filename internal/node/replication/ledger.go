@@ -109,7 +109,8 @@ func (l *ledger) update(k image.PartitionID, change func(*state)) state {
 
 // mayWinUnfairly reports whether an unclean election could choose this replica without a comparison, although another one runs.
 func (l *ledger) mayWinUnfairly(img *image.Image, p *image.Partition, topic string) bool {
-	return l.m.topicConfig(img, topic).UncleanElection && slices.ContainsFunc(p.Replicas, func(id int32) bool {
+	c, _ := l.m.Effective().StoredTopic(img.Configs(image.ResourceTopic, topic)) // the replica logs invalid settings
+	return c.UncleanElection && slices.ContainsFunc(p.Replicas, func(id int32) bool {
 		b, registered := img.Broker(id)
 		return id != l.o.NodeID && registered && b.Active()
 	})

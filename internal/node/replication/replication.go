@@ -422,13 +422,6 @@ func (m *Manager) UnderReplicated(r *partition.Replica, h partition.Health) bool
 // topic is not known, as the broker's dynamic values make it.
 func (m *Manager) TopicDefaults() *config.Topic { return m.defaults.Load() }
 
-// topicConfig resolves a topic's configuration with the broker's latest settings.
-func (m *Manager) topicConfig(img *image.Image, topic string) *config.Topic {
-	latest := view{image: img, settings: m.Effective()}
-	latest.inherited = policy.Inherit(img, latest.settings)
-	return latest.topicConfig(topic, m.o.Logger)
-}
-
 // topicConfig resolves a topic's stored configuration and logs what had to be skipped.
 func (v *view) topicConfig(topic string, logger *slog.Logger) *config.Topic {
 	img := v.image

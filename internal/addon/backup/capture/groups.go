@@ -47,11 +47,11 @@ func (r *run) readGroups(ctx context.Context, into map[string]backup.Group) erro
 		switch {
 		case g.err == nil || errors.Is(g.err, kerr.GroupIDNotFound):
 			into[g.ID] = g.Group
-		case isDenied(g.err) || errors.Is(g.err, kerr.UnsupportedVersion):
+		case isDenied(g.err):
+			r.denyGroups()
+			fallthrough
+		case errors.Is(g.err, kerr.UnsupportedVersion):
 			r.omit("The offsets of some groups", g.err, g.ID)
-			if isDenied(g.err) {
-				r.denyGroups()
-			}
 		default:
 			err = cmp.Or(err, g.err)
 		}

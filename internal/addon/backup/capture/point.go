@@ -113,8 +113,9 @@ func (r *run) assemble(c *cut) *Result {
 	r.point.Time = c.time.UTC()
 	r.point.Finished = r.Clock.Now().UTC()
 	r.point.Omissions = r.omissions.list()
-	r.point.Faults = append(faults.list(), r.denied.list()...)
-	r.point.SharedFaults = append(r.point.SharedFaults, r.denied.list()...)
+	denied := r.denied.list()
+	r.point.Faults = append(faults.list(), denied...)
+	r.point.SharedFaults = append(r.point.SharedFaults, denied...)
 	return result
 }
 

@@ -89,7 +89,7 @@ func (l *lagTimes) refresh(ctx context.Context, byBroker map[int32][]probe.Query
 func (s *offsetScrape) readBacklogs(
 	ctx context.Context, times *lagTimes, settings *config.Effective, nowMs int64,
 ) []probe.Query {
-	policies := map[string]probe.Policy{}
+	policies, resolve := map[string]probe.Policy{}, NewTopicResolver(s.img, settings)
 	queries := make([]probe.Query, len(s.Commits))
 	byBroker := map[int32][]probe.Query{}
 	for i, c := range s.Commits {
@@ -98,7 +98,7 @@ func (s *offsetScrape) readBacklogs(
 			continue
 		}
 		if _, isKnown := policies[c.Topic]; !isKnown {
-			policies[c.Topic] = probe.NewPolicy(c.Topic, *ResolveTopic(s.img, settings, c.Topic))
+			policies[c.Topic] = probe.NewPolicy(c.Topic, *resolve(c.Topic))
 		}
 		t, _ := s.img.Topic(c.Topic)
 		p, _ := t.Partition(c.Partition)
@@ -142,12 +142,16 @@ func hasReached(states []*group.State, c *metrics.Commit, offset int64) bool {
 	})
 }
 
-// ResolveTopic returns the settings that a topic's logs follow on this broker.
-func ResolveTopic(img *image.Image, settings *config.Effective, topic string) *config.Topic {
-	overrides, _ := policy.Inherit(img, settings).ApplyFloors(img, topic)
-	c, _ := settings.StoredTopic(overrides) // the replicas log invalid settings
-	c.IsCopy = img.IsCopy(topic)
-	return c
+// NewTopicResolver returns a function for the settings that a topic's logs follow on this broker. It walks all brokers
+// once, so keep it for all topics of a request.
+func NewTopicResolver(img *image.Image, settings *config.Effective) func(topic string) *config.Topic {
+	inherited := policy.Inherit(img, settings)
+	return func(topic string) *config.Topic {
+		overrides, _ := inherited.ApplyFloors(img, topic)
+		c, _ := settings.StoredTopic(overrides) // the replicas log invalid settings
+		c.IsCopy = img.IsCopy(topic)
+		return c
+	}
 }
 
 // toSeconds keeps a partial deadline, since an alert should fire by the limit that is known.
