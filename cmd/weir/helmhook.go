@@ -24,15 +24,6 @@ func helmHookCommand() *cobra.Command {
 	return cmd
 }
 
-// unwrapHelmHook turns "help helm-hook -- ARGS" into "helm-hook ARGS". The previous release's chart uses that form,
-// and its Jobs would otherwise print the help and check nothing.
-func unwrapHelmHook(args []string) []string {
-	if len(args) > 3 && slices.Equal(args[:3], []string{"help", "helm-hook", "--"}) {
-		return slices.Concat(args[1:2], args[3:])
-	}
-	return args
-}
-
 func helmCheckCommand() *cobra.Command {
 	change := helmhook.Change{Getenv: os.Getenv, CheckSettings: checkPodSettings}
 	cmd := &cobra.Command{

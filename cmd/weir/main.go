@@ -28,7 +28,7 @@ import (
 const noSuchTool = 127
 
 func main() {
-	args := toShortCommand(unwrapHelmHook(os.Args[1:]))
+	args := toShortCommand(os.Args[1:])
 	if name, ok := cli.ToolName(os.Args[0]); ok {
 		tool, found := findTool(name)
 		if !found {

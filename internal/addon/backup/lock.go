@@ -28,7 +28,7 @@ const (
 	checkEvery = 10 * time.Second
 	// challenge takes the place of the renewal's number, to ask whether the holder still runs.
 	challenge = -1
-	// onRequest follows that number. Release 0.8 would overwrite a lease that lacks it.
+	// onRequest follows that number. Without it, a holder on release 0.9 would not recognize a challenge.
 	onRequest = " on request\n"
 	// LeaseTerm is how long a holder has to respond before another writer takes its lease. No clocks are compared.
 	LeaseTerm = 3 * checkEvery

@@ -17,7 +17,7 @@ import (
 
 // A transfer is a planned change of leader. The successor keeps fetching in the old leader epoch, and applies the
 // change only when its fetch is refused. To every other node, it merely seems to read the metadata late. That keeps the
-// last records of a leader that does not wait for their commit: those with acks=0, and with acks=1 on release 0.8.
+// last records of a leader that does not wait for their commit: those with acks=0, and with acks=1 on Apache Kafka.
 
 const (
 	// transferStall ends a wait in which no transfer makes progress.

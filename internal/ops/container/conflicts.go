@@ -18,8 +18,8 @@ var synonyms = [][]string{
 // CheckBitnami refuses each KAFKA_CFG_* variable that contradicts the file or a plain variable. As in Bitnami's image,
 // a blank one sets its key too.
 //
-// If those give the node's role, it also refuses each one that is not known to be harmless. Other images and release
-// 0.8 can ignore it there, so it may be a leftover that has never applied to the stored data.
+// If those give the node's role, it also refuses each one that is not known to be harmless. Other images can
+// ignore it there, so it may be a leftover that has never applied to the stored data.
 func CheckBitnami(in config.Input) error {
 	var renamed []string
 	given := Read(in.Environ)

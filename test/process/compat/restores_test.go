@@ -55,10 +55,6 @@ func (r release) writeUnfinishedRestores(t *testing.T, binary string) {
 func (r release) finishRestores(t *testing.T, binary string) facts {
 	s := fixture{release: r, layout: restoring}.restore(t, binary).start(t)
 	if !r.hasFormat6() { // its holds are offsets, which only release 0.8 can finish
-		out := testnode.Weir(t, "", "restore", "--finish", "--execute", "--yes", "-b", s.node.Addr)
-		if out.Code != 1 || !strings.Contains(out.Stderr, "run this command with Weir 0.8") {
-			t.Fatalf("got %+v", out)
-		}
 		return s.unfinishedState()
 	}
 	return s.finishRestore()

@@ -58,13 +58,8 @@ func TestFinishAfterOfflineRestore(t *testing.T) {
 	f.expectOverrides("later", noRetention)
 
 	f.run(0, "topic set held "+noRetention)
-	// Weir 0.5 stored its holds as offsets.
-	limits := "retention.ms=1 retention.bytes=1 topic.id=" + topics[2].ID.String()
-	stale := kadm.Offsets{"recreated": {0: {LeaderEpoch: -1, Metadata: limits}}}
-	check(t, f.admin.CommitAllOffsets(t.Context(), "weir-restore", stale))
 	advice.New(t, n).Await("1 restored topic: later")
-	f.finish(1, "--execute", "unfinished restore of recreated", "with Weir 0.8")
-	f.finish(0, "--exclude recreated --execute", "of 1 topic")
+	f.finish(0, "--execute", "of 1 topic")
 	testnode.Until(t, testnode.Patience, "no hold is left", func() error {
 		resp, err := hold.NewRequest().RequestWith(t.Context(), n.Client(t))
 		check(t, err)

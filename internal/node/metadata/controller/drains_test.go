@@ -7,10 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/common/base/meaning"
 	"weir/internal/common/base/sorted"
 	"weir/internal/common/protocol/records"
-	"weir/internal/node/metadata/image"
 )
 
 const (
@@ -244,12 +242,5 @@ func TestBrokerIsRejoiningFromTheEndOfItsDrainUntilItIsInSync(t *testing.T) {
 		if got := e.img.IsRejoining(1); got != c.isRejoining {
 			t.Errorf("%s: rejoining is %t\n%s", name, got, &e.out)
 		}
-	}
-}
-
-// Weir 0.7 takes every key with the prefix of drains for a drain, and refuses to delete one that names no broker.
-func TestMarkOfARejoiningBrokerCanBeDeletedAfterARollback(t *testing.T) {
-	if key := image.RejoiningKey(1); strings.HasPrefix(key, meaning.DrainPrefix) {
-		t.Errorf("the key is %s", key)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"weir/internal/common/protocol/uuid"
 )
 
-// Weir 0.5 stored holds as offsets. Its clusters and its points may still have them.
+// Weir 0.5 stored holds as the offsets of these groups. A restore reads them from the points that have such offsets.
 const (
 	// LegacyGroup has an offset in partition 0, with metadata such as
 	// "retention.ms=3600000 retention.bytes=inherited:-1 topic.id=ID".

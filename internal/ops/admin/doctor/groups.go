@@ -106,7 +106,6 @@ func (r *reader) listGroups(ctx context.Context) ([]group.Listed, error) {
 	listCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	listed, listErr := list(listCtx, r.Client)
-	listed = slices.DeleteFunc(listed, group.Listed.IsHoldGroup)
 	listed = slices.DeleteFunc(listed, func(g group.Listed) bool { return !g.Consumes() || g.State == "Dead" })
 	return listed, listErr
 }

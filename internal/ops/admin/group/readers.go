@@ -3,10 +3,8 @@ package group
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
-	"weir/internal/common/base/meaning"
 	"weir/internal/ops/admin/client"
 	"weir/internal/ops/cli"
 )
@@ -30,7 +28,6 @@ func findReaders(
 	listing, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
 	listed, err := ListAvailable(listing, c)
-	listed = slices.DeleteFunc(listed, Listed.IsHoldGroup)
 	listed, omitted := OmitCrowds(listed)
 	err = cmp.Or(err, omitted)
 	all := survey{c: c, topics: topics, skipsUnused: true}.read(ctx, listed, readersTimeout)
@@ -43,9 +40,6 @@ func findReaders(
 	}
 	return readers, err
 }
-
-// IsHoldGroup reports whether a group only keeps the limits of restored topics. It reads nothing.
-func (l Listed) IsHoldGroup() bool { return l.ID == meaning.RestoreGroup }
 
 // SplitIdle separates the groups without members from the others.
 func SplitIdle(groups []*Status) (idle, running []*Status) {

@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/common/base/meaning"
 	"weir/internal/ops/admin/client"
 	"weir/internal/ops/admin/family"
 	"weir/internal/ops/admin/group"
@@ -96,8 +94,7 @@ func (a Abandoned) selectEmpty(s *short.Session, all []group.Listed) []group.Lis
 	pattern.Longest()
 	running := 0
 	chosen := slices.DeleteFunc(all, func(l group.Listed) bool {
-		isRestore := l.IsHoldGroup() || strings.HasPrefix(l.ID, meaning.RestoreShareGroupPrefix)
-		if isRestore || !slices.Equal(pattern.FindStringIndex(l.ID), []int{0, len(l.ID)}) {
+		if !slices.Equal(pattern.FindStringIndex(l.ID), []int{0, len(l.ID)}) {
 			return true
 		}
 		if l.State != "" && !l.IsEmpty() {

@@ -42,7 +42,7 @@ func expectGroups(t *testing.T, c *shorttest.Cluster, want ...string) {
 
 func TestOnlyMatchingUnusedGroupsAreDeleted(t *testing.T) {
 	c := start(t)
-	for _, id := range []string{"r-1", "r-2", "r-3", "r-4", "r-5", "r-6", "order-1", "r-1-kept", "weir-restore"} {
+	for _, id := range []string{"r-1", "r-2", "r-3", "r-4", "r-5", "r-6", "order-1", "r-1-kept"} {
 		commit(t, c, id, 1)
 	}
 	c.NewClient(kgo.ConsumerGroup("r-7"), kgo.ConsumeTopics("other"), kgo.DisableAutoCommit())
@@ -50,7 +50,7 @@ func TestOnlyMatchingUnusedGroupsAreDeleted(t *testing.T) {
 	since := markTime(t)
 	commit(t, c, "r-2", 1) // the same offset, as from a consumer that waits for records
 
-	const match = `r-\d|weir-.*`
+	const match = `r-\d`
 	c.Expect(yes, Abandoned{Match: match, Unused: time.Hour}.Delete, 0, `Keeping 6 groups with a commit.*No unused`)
 	c.Expect(yes, prune("r-*", since), 0, `stands for any text`)
 	c.Expect(yes, prune("(", since), 1, `regular expression`)
@@ -63,7 +63,7 @@ func TestOnlyMatchingUnusedGroupsAreDeleted(t *testing.T) {
 	}
 	c.Expect(shorttest.Answer("yes", meanwhile), prune(match, since), 0, `Deleted 4 groups.*Kept 1 group that came`)
 	c.Expect(yes, prune(match, since), 0, `No unused group`)
-	expectGroups(t, c, "order-1", "r-1-kept", "r-2", "r-5", "r-7", "r-8", "weir-restore")
+	expectGroups(t, c, "order-1", "r-1-kept", "r-2", "r-5", "r-7", "r-8")
 }
 
 func TestClockThatIsAheadDeletesNothingInUse(t *testing.T) {

@@ -61,7 +61,8 @@ func listShareGroups(held []heldTopic) []backup.Group {
 	return groups
 }
 
-// startShareGroups sets the start offsets that a rebuild by Weir 0.8 has stored, and reports whether any were due.
+// startShareGroups sets the start offsets that a rebuild by Weir 0.8 or earlier has left in the cluster's metadata, and
+// reports whether any were due.
 func (s *session) startShareGroups(ctx context.Context, groups []backup.Group) (bool, error) {
 	states, err := s.compareGroups(ctx, groups)
 	if err != nil {

@@ -12,7 +12,6 @@ import (
 	"weir/internal/node/metadata/hold"
 	"weir/internal/ops/admin"
 	"weir/internal/ops/admin/client"
-	"weir/internal/ops/admin/group"
 )
 
 type configEdit = kmsg.IncrementalAlterConfigsRequestResourceConfig
@@ -58,9 +57,6 @@ func (s *session) readHolds(ctx context.Context) (held []heldTopic, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("the cluster's configs cannot be read: %w", err)
 	}
-	if err := s.refuseHoldGroups(ctx); err != nil {
-		return nil, err
-	}
 	for _, t := range s.view.Topics {
 		h := s.holds[t.ID]
 		switch {
@@ -72,27 +68,6 @@ func (s *session) readHolds(ctx context.Context) (held []heldTopic, err error) {
 		}
 	}
 	return held, nil
-}
-
-// refuseHoldGroups keeps --finish from overlooking the holds that Weir 0.5 has stored as offsets of groups.
-func (s *session) refuseHoldGroups(ctx context.Context) error {
-	listed, err := group.List(ctx, s.client, group.Filter{})
-	if err != nil {
-		return fmt.Errorf("the groups cannot be listed: %w", err)
-	}
-	for _, l := range slices.DeleteFunc(listed, func(l group.Listed) bool { return !hold.IsLegacyGroup(l.ID) }) {
-		commits, err := group.Committed(ctx, s.client, l.ID)
-		if err != nil {
-			return fmt.Errorf("group %q cannot be read: %w", l.ID, err)
-		}
-		for _, p := range group.Sorted(commits) {
-			if t := s.view.Topic(p.Topic); t != nil && s.isChosen(t) {
-				err := fmt.Errorf("group %q holds an unfinished restore of %s by Weir 0.5", l.ID, t.Name)
-				return withHint(err, "run this command with Weir 0.8, or set the retention and delete that group")
-			}
-		}
-	}
-	return nil
 }
 
 // releaseRecords deletes a topic's hold on its retention and its tombstones.
