@@ -46,11 +46,7 @@ func TestSeed(t *testing.T) {
 
 // TestSeeds runs fixed seeds, or as many as it is told; a long run writes what happened.
 func TestSeeds(t *testing.T) {
-	n := defaultSeeds
-	if testing.Short() {
-		n = shortSeeds
-	}
-	n = cmp.Or(*seedsFlag, testseed.Count(t, n))
+	n := cmp.Or(*seedsFlag, testseed.Count(t, testseed.Scale(shortSeeds, defaultSeeds)))
 	seeds := selectSeeds(firstSeed(t), n)
 	total := measureSeeds(t, seeds, "sim")
 	if *seedsFlag == 0 && *onlyFlag == "" && n >= defaultSeeds {
@@ -126,10 +122,7 @@ func requireAllowances(t *testing.T, total Counters, seeds []uint64) {
 
 // TestMirrorSeeds runs a few seeds with two clusters, or -seeds of them from the -from-th on. A run of many must reach every case.
 func TestMirrorSeeds(t *testing.T) {
-	n := defaultMirrorSeeds
-	if testing.Short() {
-		n = shortMirrorSeeds
-	}
+	n := testseed.Scale(shortMirrorSeeds, defaultMirrorSeeds)
 	seeds := selectSeeds(FirstMirrorSeed+firstSeed(t)-1, cmp.Or(*seedsFlag, n))
 	total := measureSeeds(t, seeds, "sim-mirror")
 	for _, x := range total.mirrorCounts() {
@@ -232,7 +225,7 @@ func byName(c Counters) map[string]int {
 // TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include a share group, tiers, mirrors,
 // a backup and a slow broker.
 func TestSameSeedSameRun(t *testing.T) {
-	shares, last := false, uint64(max(*seedsFlag, 4))
+	shares, last := false, uint64(max(*seedsFlag, testseed.Scale(1, 4)))
 	for seed := uint64(1); seed <= max(last, tieredEvery) || !shares; seed++ {
 		firstShares := !shares && settingsOf(seed).Shares
 		if shares = shares || firstShares; !firstShares && seed > last && seed != tieredEvery {

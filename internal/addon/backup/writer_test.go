@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/addon/tier/store"
 	"weir/internal/common/protocol/uuid"
+	"weir/test/harness/testseed"
 )
 
 var errKilled = errors.New("killed")
@@ -98,7 +99,7 @@ func (r *rig) checkPoints(history map[time.Time]partition) map[string]bool {
 }
 
 func TestPointsSurvivePowerCutsAndExpiry(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range testseed.Scale[uint64](5, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			r := newRig(t)

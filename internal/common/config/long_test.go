@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"weir/test/harness/cputime"
+	"weir/test/harness/testseed"
 )
 
 // Whatever a file holds, messages about it stay short, and are made at once.
 func TestLongLines(t *testing.T) {
-	long := strings.Repeat("x", 30<<20)
+	long := strings.Repeat("x", testseed.Scale(1<<20, 30<<20))
 	for name, line := range map[string]string{
 		"key": long + "=1", "value of an unknown key": "no.such.key=" + long, "no value": long, "value": "log.cleaner.threads=" + long,
 	} {

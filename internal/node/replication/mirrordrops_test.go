@@ -19,6 +19,7 @@ import (
 	"weir/internal/node/replication/mirrored"
 	"weir/internal/node/replication/partition"
 	"weir/internal/node/storage/checkpoint"
+	"weir/test/harness/testseed"
 )
 
 // withMirror appends the records that store the mirror state of topic t1.
@@ -338,7 +339,7 @@ func TestReversalNeedsConsentForRecordsThatItCannotRead(t *testing.T) {
 func TestReversalSurvivesACrashAtEveryStep(t *testing.T) {
 	for policy, remain := range map[string]string{"delete": "0", "compact": ""} {
 		for _, power := range []bool{false, true} {
-			for step, reached := 0, true; reached; step++ {
+			for step, reached := 0, true; reached; step += testseed.Scale(5, 1) {
 				synctest.Test(t, func(t *testing.T) {
 					defer func() {
 						if t.Failed() {

@@ -15,6 +15,7 @@ import (
 	"weir/internal/common/config"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/node/storage/producer"
+	"weir/test/harness/testseed"
 )
 
 // opFS calls before each operation that changes the disk.
@@ -288,7 +289,7 @@ var ways = flag.Int64("ways", 3, "ways of losing unsynced data at each power cut
 func TestPowerCutAtEveryOperation(t *testing.T) {
 	for _, flush := range []int64{1, 1 << 40} {
 		ops := lifeUntil(t, flush, 1<<40, nil)
-		for at := range ops {
+		for at := int64(0); at < ops; at += testseed.Scale[int64](5, 1) {
 			for way := range *ways {
 				var dice *rng.Source // none: nothing survives that was not synced
 				if way > 0 {

@@ -13,6 +13,7 @@ import (
 	"weir/internal/common/base/vfs/memfs"
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/storage/checkpoint"
+	"weir/test/harness/testseed"
 )
 
 // fresh makes new logs of one topic, and counts the syncs that it takes.
@@ -71,7 +72,7 @@ func TestSecureAll(t *testing.T) {
 
 // At whatever call the power fails while logs are secured, each can be made or completed afterwards.
 func TestPowerCutWhileSecuring(t *testing.T) {
-	for at := range 120 {
+	for at := 0; at < 120; at += testseed.Scale(5, 1) {
 		mem, logs, id, _ := fresh(t, manyNewLogs+at%2) // an odd one has no room for its id at first
 		if at%2 == 1 {
 			if err := mem.Remove(vfs.StagedName(path.Join(logs[manyNewLogs].Dir(), checkpoint.PartitionFile))); err != nil {

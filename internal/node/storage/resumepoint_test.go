@@ -21,6 +21,7 @@ import (
 	"weir/internal/node/storage/epoch"
 	"weir/internal/node/storage/producer"
 	"weir/internal/node/storage/segment"
+	"weir/test/harness/testseed"
 )
 
 const resumePath = testDir + "/" + ResumePointFile
@@ -219,7 +220,7 @@ func (r *randomLife) compareRecoveries() {
 // The crash precedes each operation that changes the disk, also within a recovery. The flag -ways adds seeds.
 func TestShortRecoveryEqualsFullRecovery(t *testing.T) {
 	resumed := 0
-	for seed := range uint64(*ways * 2) {
+	for seed := range testseed.Scale(2, uint64(*ways*2)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			e := newEnv(t, func(c *config.Topic) { c.SegmentBytes, c.IndexIntervalBytes = 2500, 150 })
 			e.buffers = segment.NewBuffers()

@@ -14,6 +14,7 @@
 //	WEIR_FULL=1     runs the exhaustive form
 //	WEIR_TIMED=1    enforces the limits of CheckDuration and CheckRatio
 //	WEIR_KEEP=1     keeps the nodes' directories
+//	WEIR_NODE_DIR   where those are made, such as /dev/shm; the temporary directory by default
 //	WEIR_SEED       the first seed; WEIR_SEEDS is their number
 //	ORACLE_HOME     where unit tests with the tag interop find Kafka's jars
 package testnode

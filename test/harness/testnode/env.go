@@ -25,6 +25,14 @@ func Rounds(short, full int) int {
 	return short
 }
 
+// SkipIfShort marks a slow test that needs only Go. A quicker test of its kind must stay in the runs with -short.
+func SkipIfShort(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: make test-process runs it")
+	}
+}
+
 // Root is the folder of go.mod.
 func Root() (string, error) {
 	dir, err := os.Getwd()
@@ -136,6 +144,10 @@ func Weir(t testing.TB, stdin string, args ...string) Output {
 
 func run(t testing.TB, cmd *exec.Cmd, stdin string) Output {
 	t.Helper()
+	// A garbage collection during its start would be a third of a command's work. Benchmarks measure the default.
+	if cmd.Env == nil && testing.Short() {
+		cmd.Env = append([]string{"GOGC=400"}, os.Environ()...)
+	}
 	var stdout, stderr bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewBufferString(stdin), &stdout, &stderr
 	err := cmd.Run()
@@ -150,7 +162,7 @@ func run(t testing.TB, cmd *exec.Cmd, stdin string) Output {
 // name has no part of the test's name: log.dirs could not hold a comma.
 func TempDir(t testing.TB) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "weir-node-")
+	dir, err := os.MkdirTemp(os.Getenv("WEIR_NODE_DIR"), "weir-node-")
 	if err != nil {
 		t.Fatal(err)
 	}

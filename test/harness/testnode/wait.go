@@ -6,8 +6,11 @@ import (
 	"time"
 )
 
-// pollEvery is how often Until asks.
-const pollEvery = 10 * time.Millisecond
+// Until pauses between its questions for at least minPause and at most maxPause.
+const (
+	minPause = 10 * time.Millisecond
+	maxPause = 100 * time.Millisecond
+)
 
 // Until asks ready again and again until it returns nil, and fails the test with its last error after the limit.
 func Until(t testing.TB, limit time.Duration, what string, ready func() error) {
@@ -21,7 +24,7 @@ func Until(t testing.TB, limit time.Duration, what string, ready func() error) {
 func until(limit time.Duration, ready func() error) error {
 	deadline := time.NewTimer(limit)
 	defer deadline.Stop()
-	tick := time.NewTicker(pollEvery)
+	began, tick := time.Now(), time.NewTicker(minPause)
 	defer tick.Stop()
 	for {
 		err := ready()
@@ -30,6 +33,10 @@ func until(limit time.Duration, ready func() error) error {
 		}
 		if _, hopeless := err.(*goneError); hopeless {
 			return err
+		}
+		// In a long wait, the questions cost more than the nodes' own work. Benchmarks need the exact end, though.
+		if testing.Short() {
+			tick.Reset(min(minPause+time.Since(began)/10, maxPause))
 		}
 		select {
 		case <-tick.C:

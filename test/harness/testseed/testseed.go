@@ -26,6 +26,15 @@ func Count(t testing.TB, usual int) int {
 	return readNumber(t, "WEIR_SEEDS", usual)
 }
 
+// Scale returns the size of a sweep: short with -short, and otherwise full. `make test-sweeps` runs the full form of
+// every package whose tests call it.
+func Scale[T any](short, full T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
 // List returns Count seeds, beginning with First.
 func List(t testing.TB, usual int) []uint64 {
 	t.Helper()

@@ -47,6 +47,7 @@ func (x *ill) ask() diagnosis {
 
 // TestDoctorAsQuorumIsLost asks right after each of two nodes of three has died, before the cluster has noticed.
 func TestDoctorAsQuorumIsLost(t *testing.T) {
+	testnode.SkipIfShort(t)
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
 	c.Start(t)
 	x := &ill{Cluster: c, T: t}

@@ -108,6 +108,7 @@ func TestClusterThatIsOpenWithoutACLs(t *testing.T) {
 }
 
 func TestBrokersWithDifferentDefaults(t *testing.T) {
+	testnode.SkipIfShort(t)
 	nodes := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
 	nodes.Nodes[1].SetProp(t, "log.retention.hours", "720")
 	nodes.Start(t)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestNodesKeepTheirLoginAndRights(t *testing.T) {
+	testnode.SkipIfShort(t)
 	nodes := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members:  []testnode.Member{{Roles: testnode.ControllerOnly}, {Roles: testnode.BrokerOnly}},
 		Security: &testnode.Security{Protocol: "SASL_PLAINTEXT", Mechanisms: []string{"SCRAM-SHA-512"}},

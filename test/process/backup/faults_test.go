@@ -17,6 +17,7 @@ import (
 )
 
 func TestPointsInDirectory(t *testing.T) {
+	testnode.SkipIfShort(t)
 	testPoints(t, testnode.Ours, newDirectory(t), 3)
 }
 

@@ -14,6 +14,7 @@ import (
 )
 
 func TestDeleteRecordsCompletesOnAnIdleReplicatedPartition(t *testing.T) {
+	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}),
 		Props:   map[string]string{"transaction.state.log.num.partitions": "1"},
@@ -39,6 +40,7 @@ func TestDeleteRecordsCompletesOnAnIdleReplicatedPartition(t *testing.T) {
 }
 
 func TestControllerOnlyUncordonsDirectories(t *testing.T) {
+	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{
 		{Roles: testnode.ControllerOnly},
 		{Roles: testnode.BrokerOnly, LogDirs: 3},
@@ -81,6 +83,7 @@ func TestControllerOnlyUncordonsDirectories(t *testing.T) {
 
 // Operators write the largest value for "forever". It is more minutes than a time.Duration holds.
 func TestLargestOffsetRetentionKeepsOffsets(t *testing.T) {
+	t.Parallel()
 	n := testnode.New(t, testnode.Options{Props: map[string]string{
 		"offsets.retention.minutes":           "2147483647",
 		"offsets.retention.check.interval.ms": "10",

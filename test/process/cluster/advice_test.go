@@ -13,6 +13,7 @@ import (
 )
 
 func TestLoneVoterLogsWhatItWaitsFor(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(2, testnode.Member{})})
 	c.Start(t)

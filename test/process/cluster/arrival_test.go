@@ -69,6 +69,7 @@ func (s *cast) awaitPurge(t *testing.T, topic string) {
 }
 
 func TestReplayKeepsItsArrival(t *testing.T) {
+	t.Parallel()
 	s := startReplay(t, testnode.Ours)
 	first := s.Node(2)
 	dir, want := findArrival(t, first)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestRemovalWarnsOnlyOfARunningControllerThatJoinsByItself(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	joins := testnode.Member{Props: map[string]string{"controller.quorum.auto.join.enable": "true"}}
 	c := testnode.NewCluster(t, testnode.ClusterOptions{

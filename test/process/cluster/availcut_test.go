@@ -35,6 +35,9 @@ func TestControllersApart(t *testing.T) {
 		{"a replaced leader reports no sequence gap", checkReplacedLeader},
 	} {
 		t.Run(x.name, func(t *testing.T) {
+			if !strings.HasPrefix(x.name, "C7") {
+				testnode.SkipIfShort(t)
+			}
 			t.Parallel()
 			s := hire(t, testnode.ClusterOptions{
 				Members: slices.Concat(

@@ -20,6 +20,7 @@ import (
 // it still takes. It is fenced, leads nothing, and the others go on, until it has the logs that others can lead; those that it
 // has alone are recovered after them, and are served as they come.
 func TestRecoveryIsToldOf(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}), Faulty: true,

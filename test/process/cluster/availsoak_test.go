@@ -34,6 +34,7 @@ type tally struct {
 // to fail. After each round all is in sync again and nothing acked is lost, doubled or out of order; replicas are equal.
 // Which node is struck, and in which order, follows from WEIR_SEED.
 func TestFaultRounds(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}), Wired: true, Faulty: true,

@@ -101,9 +101,7 @@ func (s *cast) requireEvenAfter(t *testing.T, line string, n int32) {
 }
 
 func TestBalancingThreeSixFour(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: make test-cluster")
-	}
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	members := testnode.Nodes(6, testnode.Member{Roles: testnode.BrokerOnly})
 	members[0].Roles = testnode.Both
@@ -147,6 +145,7 @@ func (s *cast) requireStored(t *testing.T, partitions int32) {
 }
 
 func TestBalancingInterrupted(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	interruptBalancing(t, testnode.Ours)
 }
@@ -210,6 +209,7 @@ func interruptBalancing(t *testing.T, system testnode.System) {
 }
 
 func TestBalancingAutomatically(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	members, props := testnode.Nodes(3, testnode.Member{Roles: testnode.BrokerOnly}), balancingProps()
 	members[0].Roles = testnode.Both
@@ -259,6 +259,7 @@ func TestBalancingKeepsOtherReassignments(t *testing.T) {
 }
 
 func TestBalancingDecommissionsUnregisteredBroker(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	members := testnode.Nodes(3, testnode.Member{Roles: testnode.BrokerOnly})
 	members[0].Roles = testnode.Both

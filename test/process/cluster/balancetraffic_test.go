@@ -14,6 +14,7 @@ import (
 )
 
 func TestBalancingSkewedTraffic(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	balanceSkewedTraffic(t, testnode.Ours)
 }

@@ -71,6 +71,7 @@ func TestWipedDiskWithItsOldDirectoryIDDoesNotLead(t *testing.T) {
 }
 
 func TestReplicaThatShrankAfterACleanStopDoesNotLead(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for name, shrink := range map[string]func(t *testing.T, n *testnode.Node, backup string){
 		"folder removed": func(t *testing.T, n *testnode.Node, _ string) {
@@ -106,6 +107,7 @@ func TestReplicaThatShrankAfterACleanStopDoesNotLead(t *testing.T) {
 }
 
 func TestElectionPassesADamagedReplicaUnlessItHoldsMore(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours)
 	topics := []string{"equal", "longer"}
@@ -159,6 +161,7 @@ func TestFailedStartKeepsTheReplicaEligible(t *testing.T) {
 }
 
 func TestForcedElectionKeepsAndReportsWhatIsLost(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		end     func(*testnode.Node, testing.TB)
@@ -248,6 +251,7 @@ func TestRecoveryComparesApacheKafkaReplicas(t *testing.T) {
 }
 
 func TestBestOfAMajorityLeadsAfterTheRecoveryTimeout(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startTrio(t, false)
 	s.place(t, "t", [][]int32{{1, 2, 3}}, "min.insync.replicas=2")

@@ -30,6 +30,7 @@ func wantCommand(t *testing.T, line string, code int, output string) {
 
 // Three of four servers are down, because the client library picks one at random.
 func TestCommandsWithBootstrapServersDown(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for fault, down := range map[string]func(*testing.T) string{
 		"refusing": func(t *testing.T) string { return fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t)) },
@@ -74,6 +75,7 @@ func TestCommandsWithBootstrapServersDown(t *testing.T) {
 
 // Here the metadata still lists the server that is down, as a broker, a leader or the active controller.
 func TestCommandsAwaitTheFailoverOfABootstrapServer(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
 		t.Run(signal.String(), func(t *testing.T) {

@@ -31,6 +31,7 @@ type ordeal struct {
 // paused, and its partition led by another. What is copied must be there exactly once, no committed offset may go back, and
 // every member of every group must commit again within its session timeout once there is a coordinator.
 func TestCoordinatorFaults(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	began, rounds := time.Now(), testnode.Rounds(2, 20)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -112,9 +112,7 @@ func (d *damaged) offlineFor(t *testing.T, file string) {
 // the node starts and serves everything. Only when partition.metadata is there and cannot be read, nobody knows whose
 // records these are: the partition is offline until somebody has looked (Apache Kafka takes the whole directory offline).
 func TestDamagedSmallFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: make test-cluster")
-	}
+	testnode.SkipIfShort(t)
 	garbage := func(t *testing.T, files ...string) {
 		for _, f := range files {
 			write(t, f, strings.Repeat("\x00\xff no such thing\n", 20))
@@ -175,6 +173,7 @@ func TestDamagedSmallFiles(t *testing.T) {
 // TestDamagedRecords: bytes that rot below the recovery point cannot be read, and nothing else
 // fails. The message names file and offset; what the operator has put right is served again.
 func TestDamagedRecords(t *testing.T) {
+	t.Parallel()
 	d := newDamaged(t, false)
 	first := d.files(t, ".log")[0]
 	whole, err := os.ReadFile(first)
@@ -234,6 +233,7 @@ func readAt(t *testing.T, n *testnode.Node, topic string, offset int64) error {
 
 // TestTornTail: a process that dies while it writes leaves half a batch. It is cut off.
 func TestTornTail(t *testing.T) {
+	t.Parallel()
 	d := newDamaged(t, false)
 	logs := d.files(t, ".log")
 	last := logs[len(logs)-1]
@@ -255,6 +255,7 @@ func TestTornTail(t *testing.T) {
 
 // TestUnknownThings: what Weir does not know in its log directories stays.
 func TestUnknownThings(t *testing.T) {
+	t.Parallel()
 	d := newDamaged(t, true)
 	for _, dir := range []string{"lost+found", "not-a-partition", "b-00", "b--1", "-0", "a-0.deleted", "old-7", "x.-0", "snapshot.d"} {
 		if err := os.MkdirAll(d.path(dir, "inside"), 0o755); err != nil {

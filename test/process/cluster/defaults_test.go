@@ -101,6 +101,7 @@ func TestAddingReplicasRefusesNoWrite(t *testing.T) {
 }
 
 func TestTopicsOfTheFirstBrokerGainReplicas(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := hireWithDefaults(t)
 	s.Node(4).Start(t)

@@ -16,6 +16,7 @@ import (
 )
 
 func TestDrainOfTheActiveController(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}),

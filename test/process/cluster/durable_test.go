@@ -71,6 +71,7 @@ func TestPowerCutLosesNothingAndWarnsOfNothingByDefault(t *testing.T) {
 }
 
 func TestTwoOfThreeRecoverThroughFurtherStops(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startDurableTrio(t)
 	cutPower(t, s.Nodes...)
@@ -97,6 +98,7 @@ func TestTwoOfThreeRecoverThroughFurtherStops(t *testing.T) {
 }
 
 func TestOnlyAnUnflushedTopicWaitsAfterAPowerCut(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startDurableTrio(t)
 	s.topic(t, "fast", 1, -1, "weir.sync.enable=false")

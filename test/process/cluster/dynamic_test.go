@@ -40,6 +40,7 @@ type dynamics struct {
 // A dynamic key takes effect while the node runs, wherever it is set: on the topic, on the broker, for all brokers; and
 // loses it when it is taken away.
 func TestDynamicKeysTakeEffect(t *testing.T) {
+	t.Parallel()
 	n := testnode.New(t, testnode.Options{})
 	n.Start(t)
 	client := n.Client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),

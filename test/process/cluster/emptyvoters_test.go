@@ -36,6 +36,7 @@ func awaitWaiting(t *testing.T, c *testnode.Cluster, emptied, absent *testnode.N
 }
 
 func TestEmptiedVoterWaitsForTheOneWithTheNewestMetadata(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	forBothQuorums(t, func(t *testing.T, dynamic bool) {
 		c := startWithTopic(t, dynamic)
@@ -56,6 +57,7 @@ func TestEmptiedVoterWaitsForTheOneWithTheNewestMetadata(t *testing.T) {
 }
 
 func TestTwoEmptiedVotersStartNoEmptyCluster(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	forBothQuorums(t, func(t *testing.T, dynamic bool) {
 		c := startWithTopic(t, dynamic)
@@ -75,6 +77,7 @@ func TestTwoEmptiedVotersStartNoEmptyCluster(t *testing.T) {
 
 // This follows "A voter waits for another" in docs/operate/recovery.md.
 func TestEmptyReplacementEndsTheWaitForALostVoter(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	forBothQuorums(t, func(t *testing.T, dynamic bool) {
 		c := startWithTopic(t, dynamic)

@@ -17,6 +17,7 @@ import (
 // TestFullDiskOfTheNextLeader: a controller whose disk is full, for its vote or for the records of its epoch, does not stop and
 // does not lead; the others do, also when they ask it first. With room it follows again.
 func TestFullDiskOfTheNextLeader(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(3, testnode.Member{Roles: testnode.ControllerOnly}), testnode.Member{Roles: testnode.BrokerOnly}),

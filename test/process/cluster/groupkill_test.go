@@ -134,6 +134,7 @@ func (l *groupLoad) change(ctx context.Context, s *seat, addrs ...string) (done 
 // offsets, and while members come and go. No offset that was acked ever goes back, neither to who fetches it nor in the
 // order in which it was written down; no generation goes backwards; and all members go on by themselves.
 func TestKillGroups(t *testing.T) {
+	testnode.SkipIfShort(t)
 	start := time.Now()
 	figures := killGroups(t, testnode.Rounds(4, 50), "")
 	t.Log(figures)

@@ -62,6 +62,7 @@ func (s *cast) awaitInSync(t *testing.T, n *testnode.Node, topic string, want in
 }
 
 func TestQuorumLeaderWithBadDiskHandsOver(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ rule, fault, finding string }{
 		"writes hang": {"write * hang", "hung", "is hung or very slow"},
@@ -151,6 +152,7 @@ func TestFullDirectoryReleasesOnlyItsReplicas(t *testing.T) {
 }
 
 func TestNoHandoverWhenAllDisksAreFull(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startHandoverCluster(t, 1)
 	for _, n := range s.Nodes { // the metadata log keeps working, so a handover would take effect

@@ -22,6 +22,7 @@ import (
 // TestHangUps: hundreds of clients that close, or reset, their connections while a large answer is being written to them, or
 // while it is still read or waited for, leave nothing behind: no goroutine, no socket, no file that was deleted meanwhile.
 func TestHangUps(t *testing.T) {
+	testnode.SkipIfShort(t)
 	at := "127.0.0.1:" + strconv.Itoa(testnode.FreePort(t))
 	s := &cast{metrics: map[int32]string{1: at}}
 	n := testnode.New(t, testnode.Options{Props: map[string]string{"weir.metrics.listener": at, "log.segment.bytes": "4194304", "log.segment.delete.delay.ms": "0"}})

@@ -13,6 +13,7 @@ import (
 // Two newly formatted voters elect a leader with an empty stand-in for the third. When that returns with the data,
 // it stops; the documented way back keeps its topic.
 func TestSurvivorOfAnotherHistoryStops(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
 	c.Start(t)

@@ -79,6 +79,7 @@ func TestHungDiskReleasesOnlyItsReplicas(t *testing.T) {
 
 // Its client has retried and moved on, so the old records would replace newer ones.
 func TestRequestBehindAHungDiskWritesNothingLater(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startHandoverCluster(t, 2)
 	n := s.Node(1)
@@ -126,6 +127,7 @@ func TestRequestBehindAHungDiskWritesNothingLater(t *testing.T) {
 
 // The new replicas cannot be created before the hung disk has deleted the old ones.
 func TestTopicIsRecreatedWhileItsDiskHangs(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	const topic = "again"
 	s := startHandoverCluster(t, 2)

@@ -25,6 +25,7 @@ func TestPeerIdentityOfApacheKafka(t *testing.T) {
 }
 
 func TestToolsNameAMisroutedAddress(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{{}, {Roles: testnode.BrokerOnly}}})
 	right, wrong := c.Node(1), c.Node(2)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestCommittedRecordOutranksALaterLeaderEpoch(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours, testnode.Ours)
 	alone := kadm.AlterConfig{Name: "weir.acks.one.commit.enable", Value: new("false")}

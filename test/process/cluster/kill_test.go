@@ -78,6 +78,7 @@ func (ls loads) stop(t *testing.T) (acked int) {
 // its producer was told; those of an idempotent producer once and in order. kill -9 leaves the page cache, so acks=1
 // promises as much.
 func TestKill(t *testing.T) {
+	testnode.SkipIfShort(t)
 	start := time.Now()
 	rounds := testnode.Rounds(2, 20)
 	acked, down := killRounds(t, testnode.Options{Props: small()}, rounds)
@@ -140,6 +141,7 @@ func raceBinary(t *testing.T) string {
 
 // TestStopUnderLoad: SIGTERM under load ends the node in good order, and loses nothing.
 func TestStopUnderLoad(t *testing.T) {
+	testnode.SkipIfShort(t)
 	n := testnode.New(t, testnode.Options{Props: small()})
 	n.Start(t)
 	l := startLoads(t, n)

@@ -25,6 +25,7 @@ func killTogether(t *testing.T, nodes ...*testnode.Node) {
 }
 
 func TestKilledLastReplicaLeadsWithoutTheOthers(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours)
 	s.place(t, "t", [][]int32{{2, 3}})
@@ -40,6 +41,7 @@ func TestKilledLastReplicaLeadsWithoutTheOthers(t *testing.T) {
 }
 
 func TestKilledClusterServesWithTwoOfThree(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startTrio(t, false)
 	s.place(t, "t", [][]int32{{3, 1, 2}}, "min.insync.replicas=2")
@@ -95,6 +97,7 @@ func TestKilledReplicaThatShrankDoesNotLead(t *testing.T) {
 }
 
 func TestReplicaWithoutAMiddleSegmentDoesNotWinATie(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours)
 	s.place(t, "t", [][]int32{{2, 3}}, "segment.bytes=1048576")

@@ -18,6 +18,7 @@ import (
 // TestTwoListeners: one listener speaks IPv4, the other IPv6. A client of either is told of no other address than that
 // listener's, without brackets, and works through it (case K34).
 func TestTwoListeners(t *testing.T) {
+	t.Parallel()
 	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
 		t.Skipf("no IPv6 here: %v", err)
 	} else {
@@ -45,7 +46,6 @@ func TestTwoListeners(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer cl.Close()
 		meta := kmsg.NewPtrMetadataRequest()
 		topic := kmsg.NewMetadataRequestTopic()
 		topic.Topic = kmsg.StringPtr("a")
@@ -84,6 +84,7 @@ func TestTwoListeners(t *testing.T) {
 			t.Fatalf("%+v: %v", f, err)
 		}
 		own("FindCoordinator", f.Coordinators[0].NodeID, f.Coordinators[0].Host, f.Coordinators[0].Port)
+		cl.Close() // after the stop, it would try for a minute to leave its group
 	}
 	n.Stop(t)
 }

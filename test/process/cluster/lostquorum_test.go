@@ -148,6 +148,7 @@ func TestLostQuorumIsRecovered(t *testing.T) {
 
 // A former voter that is not ahead of the recovered metadata rejoins without a vote, and with its records.
 func TestFormerVoterRejoinsAfterRecovery(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	forBothQuorums(t, func(t *testing.T, dynamic bool) {
 		c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Dynamic: dynamic})
@@ -179,6 +180,7 @@ func TestFormerVoterRejoinsAfterRecovery(t *testing.T) {
 }
 
 func TestLostQuorumIsReported(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
 	survivor, address := c.Node(1), fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t))
@@ -267,6 +269,7 @@ func wantHistoryStop(t *testing.T, n *testnode.Node) {
 
 // Nodes that are ahead of the recovered metadata stop. Without their metadata they rejoin, and no acknowledged record is erased.
 func TestRecoveryFromStaleMetadataErasesNoRecord(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	forBothQuorums(t, func(t *testing.T, dynamic bool) {
 		c, lostEpoch, lostProducer := staleSurvivor(t, dynamic)
@@ -302,6 +305,7 @@ func TestRecoveryFromStaleMetadataErasesNoRecord(t *testing.T) {
 
 // With the metadata of the broker that is furthest ahead, nothing is lost and the brokers start as they are.
 func TestRecoveryFromABrokersMetadata(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	forBothQuorums(t, func(t *testing.T, dynamic bool) {
 		c, _, _ := staleSurvivor(t, dynamic)

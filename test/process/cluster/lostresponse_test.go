@@ -62,6 +62,7 @@ func copyFrame(to io.Writer, from io.Reader) error {
 }
 
 func TestCommandsAfterALostResponse(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	l, proxy := listenLocally(t), new(lossyProxy)
 	c := testnode.NewCluster(t, testnode.ClusterOptions{

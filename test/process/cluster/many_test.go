@@ -23,6 +23,7 @@ import (
 // written to, which must go on; a killed node's partitions get leaders at once, and it is back in all ISRs soon after its
 // return. In the long form there are 10,000 with three replicas each, and the figures go to test/out/many.json.
 func TestManyPartitions(t *testing.T) {
+	testnode.SkipIfShort(t)
 	started := time.Now()
 	m := &multitude{cast: hire(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Props: map[string]string{
 		"broker.session.timeout.ms": "9000", "broker.heartbeat.interval.ms": "2000", "replica.lag.time.max.ms": "30000",

@@ -161,6 +161,7 @@ func moveTo(t *testing.T, n *testnode.Node, topic string, partitions int32, dir 
 // TestMovesUnderLoad moves a topic between log directories under a producer, while consumers read it from its start,
 // again and again, with fetch sessions and without. None of them misses a record or is told of an error.
 func TestMovesUnderLoad(t *testing.T) {
+	testnode.SkipIfShort(t)
 	n := testnode.New(t, testnode.Options{LogDirs: 2, Props: map[string]string{
 		"log.segment.bytes": "1048576", "log.segment.delete.delay.ms": "0", "log.index.interval.bytes": "1024", "log.flush.interval.messages": "5000",
 		"weir.sync.enable": "false",

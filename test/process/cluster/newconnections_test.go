@@ -23,6 +23,7 @@ func awaitVerdict(t *testing.T, at *testnode.Node, line string, code int, text s
 
 // The broker relays the report of the dedicated controllers, whose login at each other no other node could test.
 func TestWrongAddressOfAVoterIsFoundBeforeTheFailover(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	joins := testnode.Member{
 		Roles: testnode.ControllerOnly, Props: map[string]string{"controller.quorum.auto.join.enable": "true"},
@@ -53,6 +54,7 @@ func TestWrongAddressOfAVoterIsFoundBeforeTheFailover(t *testing.T) {
 }
 
 func TestUntrustedCertificateIsFoundBeforeTheFailover(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members:  testnode.Nodes(3, testnode.Member{}),

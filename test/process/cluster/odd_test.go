@@ -136,6 +136,7 @@ func TestDamagedMetadata(t *testing.T) {
 // TestPausedProcess stops the process for 20 s under load, as a debugger or a suspended machine does: nothing acked is
 // lost, nobody is told of an error that cannot be tried again, and the node goes on by itself.
 func TestPausedProcess(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := testnode.New(t, testnode.Options{Props: small()})
 	n.Start(t)
@@ -212,6 +213,7 @@ func bomb(t *testing.T, codec batch.Codec, count, size int) []byte {
 // TestCompressionBombs sends small batches that inflate to much, to topics that make the broker look inside or compress
 // anew. Each is refused or taken as the limits say, memory stays bounded, and the node goes on.
 func TestCompressionBombs(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Setenv("GOGC", "25") // so that the peak depends less on when the node collects garbage
 	n := testnode.New(t, testnode.Options{Props: map[string]string{"message.max.bytes": "10485760"}})
 	n.Start(t)

@@ -113,6 +113,7 @@ type plannedLoss struct {
 }
 
 func TestPlanPredictsTheBusiestSurvivor(t *testing.T) {
+	testnode.SkipIfShort(t)
 	for _, system := range []testnode.System{testnode.Ours, testnode.Apache} {
 		t.Run(string(system), func(t *testing.T) {
 			if system == testnode.Apache {

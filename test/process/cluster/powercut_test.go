@@ -21,6 +21,7 @@ import (
 // TestPowerCuts cuts the power of a whole cluster under load. One or two nodes lose a random part of what they had not synced, and
 // the nodes start in random order. Every acknowledged record that some disk still held must be served at its offset.
 func TestPowerCuts(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	const topic, partitions = "power", 3
 	random := rand.New(rand.NewPCG(testseed.First(t), 0))

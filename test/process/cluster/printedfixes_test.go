@@ -120,6 +120,7 @@ func TestPrintedRetentionFreesAFullDisk(t *testing.T) {
 }
 
 func TestPrintedQuotaAndCapEndTheGrowthOfATopic(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	r := startWithOldRecords(t, topicDisk{vfs.OS()}, clock.System{}, false, 6)
 	r.Follow(advice.Step{Finding: "% full", Fix: "limit the writer", Stays: true, Prints: "filler"})
@@ -127,6 +128,7 @@ func TestPrintedQuotaAndCapEndTheGrowthOfATopic(t *testing.T) {
 }
 
 func TestPrintedLocalRetentionFreesAFullDiskWithoutALoss(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	startInProcess(t, topicDisk{vfs.OS()}, clock.System{}, true).Follow(advice.Step{Finding: "% full", Fix: "on the local disks"})
 }

@@ -119,6 +119,7 @@ func TestQuorumLeaderStops(t *testing.T) {
 // An observer, and a voter with an empty log, catch up by a snapshot when the
 // leader no longer has the records.
 func TestCatchUpBySnapshot(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(3, testnode.Member{Roles: testnode.ControllerOnly}), testnode.Nodes(2, testnode.Member{Roles: testnode.BrokerOnly})...),

@@ -56,6 +56,7 @@ func stoppedQuorum(t *testing.T, voters int, dynamic bool) *testnode.Cluster {
 }
 
 func TestAllControllerAddressesChange(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for name, x := range map[string]struct {
 		voters          int
@@ -118,6 +119,7 @@ func TestStaleControllerAddressesAreReported(t *testing.T) {
 }
 
 func TestStaticQuorumWithoutItsVotersIsReported(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := stoppedQuorum(t, 3, false)
 	for _, n := range c.Controllers() {

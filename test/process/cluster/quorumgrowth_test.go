@@ -73,6 +73,7 @@ func awaitThreeVoters(t *testing.T, c *testnode.Cluster) {
 }
 
 func TestQuorumGrowsFromOneNodeToThree(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	forBothQuorums(t, func(t *testing.T, dynamic bool) {
 		c := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{{First: true}, {}, {}}, Dynamic: dynamic})

@@ -19,6 +19,7 @@ func TestRemovedOldestSegmentIsGivenUpOnlyIfNoReplicaHasIt(t *testing.T) {
 
 // Compaction leaves the segment's former file behind for a minute, which must not pass for a deletion.
 func TestRemovedOldestSegmentIsNoticedBesideALeftover(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	checkRemovedOldestSegment(t, (*testnode.Node).Kill, func(file string) error {
 		return os.Rename(file, file+".deleted")
@@ -61,6 +62,7 @@ func checkRemovedOldestSegment(t *testing.T, end func(*testnode.Node, testing.TB
 }
 
 func TestRemovedOldestSegmentsStopNothing(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours, testnode.Ours)
 	freed, lagging := s.brokers()[:2], s.brokers()[2]
@@ -127,6 +129,7 @@ func (s *cast) expectFirstValues(t *testing.T, topic string, values ...string) {
 }
 
 func TestIntactLogWinsATieAfterAPowerCut(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours, testnode.Ours)
 	s.placeTwoSegments(t, "t", "min.insync.replicas=2")

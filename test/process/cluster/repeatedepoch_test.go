@@ -19,6 +19,7 @@ const txnState = "__transaction_state"
 // A stale replica of __transaction_state does not know the last producer epoch. If it hands that out again, the
 // partitions take the new producer's records for repeats.
 func TestProducerAfterLostTransactionStateDisks(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for _, version := range []int{1, 2} {
 		t.Run(fmt.Sprintf("transaction version %d", version), func(t *testing.T) {

@@ -46,6 +46,7 @@ type sample struct {
 // The short form restarts each node twice, one every two seconds; goroutines return to what they were before, and no deleted
 // file is held open.
 func TestRollingRestarts(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	began, restarts, every := time.Now(), 6, 2*time.Second
 	props := map[string]string{

@@ -77,6 +77,7 @@ func TestSecuredClusterFailsOver(t *testing.T) {
 
 // A controller that knows nothing of the brokers' listener still notices an exit, and leaves no trace in their logs.
 func TestControllerWithoutBrokerCredentials(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for _, protocol := range []string{"SASL_SSL", "SSL", "SASL_PLAINTEXT"} {
 		t.Run(protocol, func(t *testing.T) {
@@ -227,6 +228,7 @@ func (s *cast) produceOnNewConnections(t *testing.T, topic string, partitions in
 }
 
 func TestCertificatesAndCAAreRotatedUnderLoad(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
 		Members:  testnode.Nodes(3, testnode.Member{}),

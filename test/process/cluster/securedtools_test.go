@@ -14,6 +14,7 @@ import (
 )
 
 func TestDoctorOnASecuredCluster(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	s := startWithDefaultTiming(t, testnode.ClusterOptions{
 		Members:  testnode.Nodes(3, testnode.Member{}),
@@ -70,6 +71,7 @@ func TestDoctorOnASecuredCluster(t *testing.T) {
 
 // The tools for ACLs, settings and tokens have tests of their own.
 func TestToolsOnASecuredNode(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := testnode.New(t, testnode.Options{Security: &testnode.Security{}})
 	n.Start(t)

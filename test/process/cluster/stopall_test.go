@@ -37,6 +37,7 @@ func startWithOrders(t *testing.T, assignment string, members ...[]testnode.Memb
 }
 
 func TestLastNodeSeesThatTheClusterHasStopped(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for name, shape := range map[string]struct {
 		members    []testnode.Member
@@ -67,6 +68,7 @@ func TestLastNodeSeesThatTheClusterHasStopped(t *testing.T) {
 }
 
 func TestSlowVoterDoesNotCountAsStopped(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := startWithOrders(t, "3:2:1", testnode.Nodes(3, testnode.Member{}))
 	c.Node(1).Stop(t)

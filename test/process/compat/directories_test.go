@@ -31,6 +31,9 @@ func TestReleasedDirectoriesOpenWhole(t *testing.T) {
 	for _, r := range releases {
 		for _, f := range r.fixtures() {
 			t.Run(r.commit+"/"+f.name(), func(t *testing.T) {
+				if !f.killed || f.layout != dynamicVoter {
+					r.skipVariantOfOldRelease(t)
+				}
 				t.Parallel()
 				c := f.restore(t, testnode.Binary(t))
 				c.adoptHints(t)

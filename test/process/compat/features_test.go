@@ -84,10 +84,6 @@ var featuresByFormat = [...][]feature{
 
 func (r release) features() []feature { return slices.Concat(featuresByFormat[:r.format+1]...) }
 
-func (r release) introduces(f feature) bool {
-	return slices.ContainsFunc(featuresByFormat[r.format], func(own feature) bool { return own.name == f.name })
-}
-
 type use func(r release, t *testing.T, binary string) facts
 
 func TestReleasedFeaturesContinue(t *testing.T) {
@@ -99,9 +95,7 @@ func TestReleasedFeaturesContinue(t *testing.T) {
 		for _, feature := range r.features() {
 			for name, observe := range feature.uses {
 				t.Run(r.commit+"/"+name, func(t *testing.T) {
-					if !r.introduces(feature) {
-						r.skipVariantOfOldRelease(t)
-					}
+					r.skipVariantOfOldRelease(t)
 					t.Parallel()
 					r.expectFacts(t, name+".txt", observe(r, t, testnode.Binary(t)))
 				})

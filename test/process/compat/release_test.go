@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"weir/test/harness/released"
+	"weir/test/harness/testnode"
 )
 
 // A release is a commit whose stored data later versions open.
@@ -58,8 +59,8 @@ func (r release) hasFormat9() bool { return r.format >= 9 }
 // skipVariantOfOldRelease keeps -short from growing by every variant of a test with each release.
 func (r release) skipVariantOfOldRelease(t *testing.T) {
 	t.Helper()
-	if testing.Short() && r != lastRelease() {
-		t.Skip("with -short, only the last release has this variant: make test-compat")
+	if r != lastRelease() {
+		testnode.SkipIfShort(t)
 	}
 }
 

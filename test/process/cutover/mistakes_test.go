@@ -11,6 +11,7 @@ import (
 )
 
 func TestMistakesOfDirectionAndOrder(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	main, backup := startSites(t, testnode.Options{})
 	main.create("orders")

@@ -30,6 +30,7 @@ func TestAutomaticCreationLeavesALinkOnlyTheNamesOfItsSource(t *testing.T) {
 }
 
 func TestOpenLinkKeepsItsSelectionAndItsWorkingSettings(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	main, backup := startSites(t, testnode.Options{})
 	main.create("a1")

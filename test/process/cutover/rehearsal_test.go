@@ -29,6 +29,7 @@ func (s site) keepWriting(topic string) (stop func()) {
 }
 
 func TestFailoverIsRehearsedTwice(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	main, backup := startSites(t, testnode.Options{})
 	main.create("orders")
@@ -69,6 +70,7 @@ func TestFailoverIsRehearsedTwice(t *testing.T) {
 
 // The store keeps the segments of a rehearsal, whose offsets then belong to the source's records.
 func TestRejoinedMirrorServesNoRehearsalFromItsStore(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	main, backup := startSites(t, testnode.Options{}, "weir.remote.storage.url=file://"+testnode.TempDir(t),
 		"remote.log.manager.task.interval.ms=50", "log.retention.check.interval.ms=50", "log.initial.task.delay.ms=0")

@@ -29,6 +29,7 @@ func TestDescribingATopicAsksForNoRightOnTheCluster(t *testing.T) {
 }
 
 func TestReversalAbortsAnOpenTransaction(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	main, backup := startSites(t, testnode.Options{})
 	main.create("orders")

@@ -195,6 +195,7 @@ func (r *running) expectDoctor(t *testing.T, finding string) {
 }
 
 func TestBitRot(t *testing.T) {
+	testnode.SkipIfShort(t)
 	r := startRunning(t, 3)
 	want := r.files(t, r.Nodes[0], "*.log")
 	rot := func(t *testing.T, n *testnode.Node, number int, b bit) {

@@ -21,6 +21,7 @@ func expectNoWarning(t *testing.T, n *testnode.Node, line string) {
 }
 
 func TestPreviewsShowRefusals(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := startNode(t, nil)
 	createOrders(t, n, "")
@@ -76,6 +77,7 @@ func createStreamsGroup(t *testing.T, n *testnode.Node) {
 }
 
 func TestStreamsApplicationIsNotResetHalfway(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := startNode(t, nil)
 	createStreamsGroup(t, n)
@@ -116,6 +118,7 @@ func TestMistypedProtections(t *testing.T) {
 }
 
 func TestRulesThatDefaultsBreak(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := startNode(t, nil)
 	expect(t, n, "topic create shop.a", 0, "")

@@ -227,6 +227,7 @@ func TestZooKeeperClientIsRefused(t *testing.T) {
 }
 
 func TestRejoinNeedsTheProtectionLifted(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	source := startNode(t, nil)
 	createOrders(t, source, "-c retention.ms=-1")

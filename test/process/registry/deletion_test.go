@@ -114,6 +114,7 @@ func deleteThrough(t *testing.T, n *testnode.Node) error {
 }
 
 func TestControllerProtectsTheTopic(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := startMixed(t)
 	if err := deleteThrough(t, c.Node(3)); !errors.Is(err, kerr.PolicyViolation) {
@@ -170,6 +171,7 @@ func TestDeletedTopic(t *testing.T) {
 }
 
 func TestRestartedBrokerLearnsOfDeletion(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := startAndDelete(t)
 	first, second := c.Node(2), start(t, c.Node(3))
@@ -179,6 +181,7 @@ func TestRestartedBrokerLearnsOfDeletion(t *testing.T) {
 }
 
 func TestEmptiedTopicGetsTheHighestID(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := start(t, testnode.New(t, testnode.Options{Props: map[string]string{"log.retention.check.interval.ms": "100", "log.initial.task.delay.ms": "0"}}))
 	old := stored("a", 50)

@@ -57,6 +57,7 @@ func TestMirrorWithoutSchemasIsRefused(t *testing.T) {
 }
 
 func TestMirrorNeedsBothRightsOnTheSchemas(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	for _, granted := range []kadm.ACLOperation{kadm.OpRead, kadm.OpDescribeConfigs} {
 		source, _, run := startSites(t)
@@ -75,6 +76,7 @@ func TestMirrorNeedsBothRightsOnTheSchemas(t *testing.T) {
 }
 
 func TestPartialPromotionNeedsCurrentSchemas(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	source, backup, run := startSites(t)
 	run("", "mirror --name first --create --topics _schemas --source-bootstrap-server "+source.Addr)
@@ -126,6 +128,7 @@ func TestReversalWhileTheSchemasAreMirrored(t *testing.T) {
 }
 
 func TestMirrorTakesTheSchemas(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	source, backup, run := startSites(t)
 	out := run("", linkDR+"--create --topics orders,oders --source-bootstrap-server "+source.Addr)
@@ -192,6 +195,7 @@ func TestMirror(t *testing.T) {
 }
 
 func TestMirrorFailoverSkipsLostIDs(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	source := start(t, testnode.New(t, testnode.Options{}))
 	backup := start(t, testnode.New(t, testnode.Options{ClusterID: "YmFja3VwLWNsdXN0ZXItMQ"}))

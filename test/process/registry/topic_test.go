@@ -200,6 +200,7 @@ func TestLeaderWithoutRegistry(t *testing.T) {
 }
 
 func TestTopicGainsReplicas(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	broker := testnode.Member{Roles: testnode.BrokerOnly}
 	c := newCluster(t, testnode.Member{Roles: testnode.ControllerOnly}, broker, broker)

@@ -30,6 +30,7 @@ func readBackupPage(t *testing.T) (p backupPage) {
 }
 
 func TestBackupPageKeepsNewerRecordsCutsAndRebuildsATier(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	page := readBackupPage(t)
 	newNode := func(clusterID string) *testnode.Node {
@@ -149,6 +150,7 @@ func checkBackupMetrics(t *testing.T, address string) {
 
 // The restored ISRs name a broker that has not started. Writes must not wait for it to lag.
 func TestRebuildWithoutOneNode(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: []testnode.Member{{}, {Roles: testnode.BrokerOnly}}, Props: liveProps(),

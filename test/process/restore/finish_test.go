@@ -136,6 +136,7 @@ func TestDoctorReportsAnUnfinishedRestore(t *testing.T) {
 }
 
 func TestRetentionOutlivesItsPoint(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	props := liveProps()
 	props["log.retention.hours"] = "1"

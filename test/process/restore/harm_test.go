@@ -92,6 +92,7 @@ func testLiveTombstones(t *testing.T, f *liveFixture) {
 }
 
 func TestARestoreLeavesSpaceForClients(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: []testnode.Member{{}}, Faulty: true, Props: liveProps(),

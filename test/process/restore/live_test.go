@@ -27,6 +27,7 @@ func liveProps() map[string]string {
 }
 
 func TestLiveTopics(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := testnode.New(t, testnode.Options{Props: liveProps()})
 	n.EnableRegistry(t)
@@ -438,6 +439,7 @@ func TestApacheKafkaIsRebuiltAndFinishedButTakesNoLiveRestore(t *testing.T) {
 }
 
 func TestLiveRestoreSurvivesKills(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	props := liveProps()
 	props["default.replication.factor"] = "1"

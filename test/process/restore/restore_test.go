@@ -134,6 +134,7 @@ func restoreOneNode(t *testing.T, o testnode.Options) {
 }
 
 func TestOneNode(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	restoreOneNode(t, testnode.Options{Dynamic: true, LogDirs: 2, Props: withStore(map[string]string{storeKey: "file://" + testnode.TempDir(t)})})
 }

@@ -138,6 +138,7 @@ func startLateSubscriber(t *testing.T) (*liveFixture, *kgo.Client) {
 }
 
 func TestAMemberThatIsFasterThanItsPositionsStopsARestore(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	f, member := startLateSubscriber(t)
 	f.restore(1, "--topic orders --execute", "unfinished", `could skip the restored records: "fast"`)
@@ -148,6 +149,7 @@ func TestAMemberThatIsFasterThanItsPositionsStopsARestore(t *testing.T) {
 }
 
 func TestARestoreBesideRunningGroupsNeedsTransactions(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	n := testnode.New(t, testnode.Options{Props: liveProps(), Security: &testnode.Security{Users: []string{"ops"}}})
 	n.Start(t)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestUntilUndoesDeletionsAndSettings(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	newNode := func(clusterID string) *testnode.Node {
 		n := testnode.New(t, testnode.Options{Props: liveProps(), ClusterID: clusterID})

@@ -174,6 +174,7 @@ func TestCombinedSample(t *testing.T) {
 }
 
 func TestDedicatedSamples(t *testing.T) {
+	testnode.SkipIfShort(t)
 	s := newSite(t)
 	const line = "min.insync.replicas=2\n" // controllers do not look at overruledLine
 	s.startThree("controller", s.sample("controller")+line)
@@ -182,6 +183,7 @@ func TestDedicatedSamples(t *testing.T) {
 }
 
 func TestFirstCluster(t *testing.T) {
+	testnode.SkipIfShort(t)
 	s := newSite(t)
 	_, file, _ := strings.Cut(s.read("../../../docs/operate/cluster.md"), "```properties\n")
 	file, _, _ = strings.Cut(file, "```")
@@ -194,6 +196,7 @@ func TestFirstCluster(t *testing.T) {
 }
 
 func TestCompose(t *testing.T) {
+	testnode.SkipIfShort(t)
 	s := newSite(t)
 	var file struct {
 		Services map[string]struct{ Environment map[string]string }
@@ -212,6 +215,7 @@ func TestCompose(t *testing.T) {
 }
 
 func TestDemo(t *testing.T) {
+	testnode.SkipIfShort(t)
 	s := newSite(t)
 	data := filepath.Join(s.dir, "demo")
 	s.launch(os.Interrupt, nil, "demo", "--data", data, "--rate", "10", "--console-listen", "127.0.0.1:0")

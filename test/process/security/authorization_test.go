@@ -71,6 +71,9 @@ func TestAuthorizationWeir(t *testing.T) {
 		{"groups", groupTable(), separate},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name == "combined" || c.name == "groups" {
+				testnode.SkipIfShort(t)
+			}
 			t.Parallel()
 			want := readTable(t, c.kind.path, c.kind.users)
 			f := startFixture(t, c.kind, c.members...)

@@ -183,6 +183,7 @@ func TestDoctorSeesADedicatedControllersCertificate(t *testing.T) {
 }
 
 func TestBundledClusterGrowsRenewsAndReplaces(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	first := []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}
 	b := newBundled(t, first...)

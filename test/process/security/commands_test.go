@@ -151,6 +151,7 @@ func checkACLCommands(c commandLine) {
 // Each change is first a dry run, then unattended, and then confirmed if need be. That proves that its probe would
 // have noticed. A line that ends in "?" has a warning or cannot be undone.
 func TestEveryChangeFollowsTheRuleOfConsent(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	c := newCommandLine(t, testnode.Ours)
 	c.node.EnableRegistry(t)

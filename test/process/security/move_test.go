@@ -10,6 +10,7 @@ import (
 
 // Alice gets one right after another. Each command works with those that the manual lists, and names a missing one.
 func TestMoveRights(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	cluster := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members:  []testnode.Member{{LogDirs: 2}, {Roles: testnode.BrokerOnly}},

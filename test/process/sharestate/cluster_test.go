@@ -90,6 +90,7 @@ func acceptRecords(t *testing.T, c *testnode.Cluster, s *session) {
 }
 
 func TestRemoteCoordinatorAndRaisedReplicationFactor(t *testing.T) {
+	testnode.SkipIfShort(t)
 	c, s := startApart(t, testnode.Ours, testnode.Ours)
 	acceptRecords(t, c, s)
 	t.Run("raised", func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"weir/internal/addon/zookeeper/zktest"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/common/protocol/uuid"
+	"weir/test/harness/testnode"
 )
 
 // These tests cause what weir adopt reports, and do what the report says.
@@ -106,6 +107,7 @@ func TestAdviceForAnotherTopicID(t *testing.T) {
 }
 
 func TestAdviceForARecreatedTopic(t *testing.T) {
+	testnode.SkipIfShort(t)
 	for _, epochs := range [][]int32{{5}, {5, 0}, {5, 5, 0, 0}} {
 		t.Run(fmt.Sprint(epochs), func(t *testing.T) {
 			c := newOldCluster(t, epochs...)

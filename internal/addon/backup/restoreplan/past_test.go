@@ -11,10 +11,11 @@ import (
 	"weir/internal/addon/registry"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/common/protocol/uuid"
+	"weir/test/harness/testseed"
 )
 
 func TestUntilAgreesWithAModel(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range testseed.Scale[uint64](12, 60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newModel(t, seed)
 			skews := []time.Duration{0}

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	lib "github.com/santhosh-tekuri/jsonschema/v6"
+
+	"weir/test/harness/testseed"
 )
 
 // In these templates S is a subschema, C one that may be recursive, W a keyword, T a type, V a value, K a name, N a number
@@ -113,7 +115,7 @@ func setting(t *testing.T, name, fallback string) uint64 {
 }
 
 func TestCompatibleReadersAcceptTheWritersData(t *testing.T) {
-	first, seeds := setting(t, "WEIR_SEED", "1"), setting(t, "WEIR_SEEDS", "200")
+	first, seeds := setting(t, "WEIR_SEED", "1"), setting(t, "WEIR_SEEDS", testseed.Scale("40", "200"))
 	var compatible, refused, unproven uint64
 	for seed := first; seed < first+seeds; seed++ {
 		g := generator{noise: rand.New(rand.NewPCG(seed, 1)), group: int(seed % uint64(len(keywordGroups)))}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"weir/internal/addon/registry/schema"
+	"weir/test/harness/testseed"
 )
 
 func verdict(reader, writer *Schema) string {
@@ -182,7 +183,7 @@ func checkKept(read, written protoreflect.Message) error {
 }
 
 func TestCompatibleSchemasReadTheData(t *testing.T) {
-	const seeds = 2000
+	seeds := testseed.Scale(400, 2000)
 	compatible := 0
 	for seed := range uint64(seeds) {
 		r, syntaxes := rand.New(rand.NewPCG(seed, 0)), []string{"", proto3}

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/test/harness/testseed"
 )
 
 // records reads a batch whole.
@@ -37,8 +39,10 @@ func TestLargeRecordsRecompressed(t *testing.T) {
 		return b
 	}
 	values := [][]byte{noise(10), noise(3 * windowLen), nil, {}, noise(windowLen), noise(windowLen - 30), noise(2<<20 + 7)}
-	for _, from := range []Codec{None, Gzip, Snappy, Lz4, Zstd} {
-		for _, to := range []Codec{None, Gzip, Snappy, Lz4, Zstd} {
+	codecs := []Codec{None, Gzip, Snappy, Lz4, Zstd}
+	for i, from := range codecs {
+		next := codecs[(i+1)%len(codecs)]
+		for _, to := range testseed.Scale([]Codec{next}, codecs) {
 			if from == to {
 				continue
 			}

@@ -25,11 +25,7 @@ var seed = flag.Uint64("seed", 0, "run only this seed of the random sequences, a
 func TestRandomSequences(t *testing.T) {
 	seeds := []uint64{*seed}
 	if *seed == 0 {
-		n := 60
-		if testing.Short() {
-			n = 10
-		}
-		seeds = testseed.List(t, n)
+		seeds = testseed.List(t, testseed.Scale(3, 60))
 	}
 	for _, n := range seeds {
 		t.Run(fmt.Sprint(n), func(t *testing.T) { randomSequence(t, n) })

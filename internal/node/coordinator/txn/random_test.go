@@ -29,7 +29,7 @@ var seed = flag.Uint64("seed", 0, "run only this seed of the random sequences, a
 func TestRandomSequences(t *testing.T) {
 	seeds := []uint64{*seed}
 	if *seed == 0 {
-		seeds = testseed.List(t, 40)
+		seeds = testseed.List(t, testseed.Scale(8, 40))
 	}
 	for _, n := range seeds {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {

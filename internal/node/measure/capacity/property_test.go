@@ -6,6 +6,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"weir/test/harness/testseed"
 )
 
 // The limits hold for rates, so the seeds are fixed: a small random sample could miss them by chance.
@@ -140,6 +142,9 @@ func TestRandomDisks(t *testing.T) {
 		"from the start": {0, 6},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if testseed.Scale(c.uptimeMs > 0, false) { // the rates hold only for all disks, so a sample is one case
+				t.Skip("slow: make test-sweeps runs it")
+			}
 			var got tally
 			for i := range *diskCount {
 				got.watch(*firstDisk+i, c.uptimeMs)

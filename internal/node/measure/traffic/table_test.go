@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"weir/internal/common/protocol/uuid"
+	"weir/test/harness/testseed"
 )
 
 const hourMs = 3_600_000
@@ -161,10 +162,7 @@ func TestWatchingContinuesOnlyWithCompleteEvidence(t *testing.T) {
 }
 
 func TestMemoryWithAMillionIDsAnd50000Topics(t *testing.T) {
-	ids := 1_000_000
-	if testing.Short() {
-		ids = 100_000 // fills every bound too
-	}
+	ids := testseed.Scale(100_000, 1_000_000) // both fill every bound
 	measure := func() int64 {
 		var stats runtime.MemStats
 		runtime.GC()

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"weir/test/harness/testseed"
 )
 
 const megabyte = 1 << 20
@@ -208,7 +210,7 @@ func checkMoves(t *testing.T, c *Cluster, goal Goal, moves []Move) {
 }
 
 func TestRandomClusters(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range testseed.Scale[uint64](200, 1000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			c, goal, tight := randomCluster(r), []Goal{Even, Even, Evacuate}[r.IntN(3)], r.IntN(4) == 0
@@ -255,7 +257,8 @@ func largeCluster(partitions int32) *Cluster {
 
 func TestCostIsLinear(t *testing.T) {
 	var checks []int
-	for _, partitions := range []int32{20_000, 200_000} {
+	few := testseed.Scale[int32](4000, 20_000)
+	for _, partitions := range []int32{few, 10 * few} {
 		c := largeCluster(partitions)
 		pl := newPlanner(c, Even, DefaultTolerance)
 		requireEven(t, c, pl.plan())

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"weir/test/harness/testseed"
 )
 
 // addTopic adds a topic whose partitions take the given assignments in turn.
@@ -182,7 +184,7 @@ func TestSpreadingKeepsTotalsAndTrafficAndHarmsNoTopic(t *testing.T) {
 }
 
 func TestSecondRunSpreadsNothing(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testseed.Scale[uint64](60, 300) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		c := manyTopics(r, 2+r.IntN(20), seed%2 == 0)
 		c.apply(NewPlan(c.resample(r, 0.2), Even, DefaultTolerance))

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"weir/test/harness/testseed"
 )
 
 // skewedCluster has been in use for a while. In most cases some of its brokers have just joined.
@@ -144,7 +146,7 @@ func TestSkewedTrafficIsEvenedOut(t *testing.T) {
 func TestSecondRunMovesNothing(t *testing.T) {
 	for _, variation := range []float64{0, 0.1, 0.25, 0.5} {
 		var misled []uint64
-		for seed := range uint64(skewedCases / 2) {
+		for seed := range testseed.Scale[uint64](40, skewedCases/2) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			c := skewedCluster(r)
 			first := NewPlan(c.resample(r, variation), Even, DefaultTolerance)
@@ -168,7 +170,7 @@ func TestSecondRunMovesNothing(t *testing.T) {
 }
 
 func TestPlanWithoutSampleCopiesNothingBack(t *testing.T) {
-	for seed := range uint64(skewedCases) {
+	for seed := range testseed.Scale[uint64](80, skewedCases) {
 		c := skewedCluster(rand.New(rand.NewPCG(seed, 1)))
 		if len(c.Partitions[0].Replicas) == 1 { // every move takes traffic along, so bytes may have had to give way
 			continue

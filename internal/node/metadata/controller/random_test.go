@@ -16,7 +16,7 @@ import (
 // TestRandomLife lets brokers come, go and die at random on several metadata versions, with topics, ISR changes and failovers, and
 // checks after every step what must hold of any partition. The seed names the failing run.
 func TestRandomLife(t *testing.T) {
-	for _, seed := range testseed.List(t, 60) {
+	for _, seed := range testseed.List(t, testseed.Scale(12, 60)) {
 		level := []struct {
 			metadata int16
 			elr      bool

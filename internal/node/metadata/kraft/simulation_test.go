@@ -13,11 +13,7 @@ import (
 // the same committed records everywhere. When all is well again, a leader must
 // come up and all logs must become equal.
 func TestSimulation(t *testing.T) {
-	seeds := 12
-	if testing.Short() {
-		seeds = 8
-	}
-	for _, seed := range testseed.List(t, seeds) {
+	for _, seed := range testseed.List(t, testseed.Scale(4, 12)) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { simulate(t, seed) })
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"weir/internal/common/base/vfs"
 	"weir/internal/common/base/vfs/memfs"
 	"weir/internal/node/metadata/kraft"
+	"weir/test/harness/testseed"
 )
 
 const (
@@ -142,6 +143,8 @@ func TestNodeOfAnotherHistoryStops(t *testing.T) {
 			q.trim(prefix)
 		}
 	}
+	modes := []string{"voter", "observer without hint", "voter without hint", "observer", "observer running"}
+	modes = testseed.Scale(modes[:2], modes)
 	for name, c := range map[string]struct{ old, fresh shape }{
 		"same epoch and offset": {shape{0, 9, false}, shape{0, 9, false}},
 		"longer leader":         {shape{0, 9, false}, shape{0, 20, false}},
@@ -153,7 +156,7 @@ func TestNodeOfAnotherHistoryStops(t *testing.T) {
 		"only a snapshot here":  {shape{0, 9, true}, shape{0, 20, false}},
 		"snapshots on both":     {shape{0, 9, true}, shape{1, 20, true}},
 	} {
-		for _, mode := range []string{"voter", "voter without hint", "observer", "observer without hint", "observer running"} {
+		for _, mode := range modes {
 			t.Run(name+"/"+mode, func(t *testing.T) {
 				q, id := newObservedQuorum(t), int32(1)
 				if strings.HasPrefix(mode, "observer") {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weir/internal/node/metadata/kraft"
+	"weir/test/harness/testseed"
 )
 
 func (q *quorum) wantEverywhere(want []string, what any) {
@@ -27,8 +28,9 @@ func (m *member) recordLog() *bytes.Buffer {
 }
 
 func TestEmptyVotersDoNotOutvoteOneWithMetadata(t *testing.T) {
+	pauses := [][]int{{0, 0}, {0, 20_000}, {5000, 50}}
 	for seed, order := range [][]int32{{1, 2, 3}, {2, 1, 3}, {2, 3, 1}, {3, 2, 1}} {
-		for _, pausesMs := range [][]int{{0, 0}, {0, 20_000}, {5000, 50}} {
+		for _, pausesMs := range testseed.Scale([][]int{pauses[(seed+2)%len(pauses)]}, pauses) {
 			q := newQuorum(t, uint64(seed))
 			q.write("a", 3)
 			want := q.leader().names

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/common/base/clockguard"
+	"weir/test/harness/testseed"
 )
 
 func runChecks(d time.Duration, all []*member) {
@@ -88,7 +89,7 @@ func TestControllerThatStartsWithAWrongClockFindsOut(t *testing.T) {
 }
 
 func TestRestartedControllerDoesNotConfirmItsOwnClock(t *testing.T) {
-	for _, snapshot := range []bool{false, true} {
+	for _, snapshot := range testseed.Scale([]bool{true}, []bool{false, true}) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newNet(t)
 			all, wrong := restartWithWrongLeader(t, w)

@@ -3,6 +3,8 @@ package runaway
 import (
 	"fmt"
 	"testing"
+
+	"weir/test/harness/testseed"
 )
 
 const dayMs = 24 * hourMs
@@ -36,13 +38,14 @@ func (j job) settle(percent float64) (*modelDisk, *modelTopic) {
 }
 
 func listJobs() map[string]job {
-	return map[string]job{
+	jobs := map[string]job{
 		"nightly":               {30 * gb, dayMs, 12 * hourMs, 0},
 		"weekly":                {30 * gb, 7 * dayMs, 2 * dayMs, 0},
 		"kept for several days": {30 * gb, dayMs, 60 * hourMs, 0},
 		"with a trickle":        {30 * gb, dayMs, 12 * hourMs, mb / 10},
 		"larger than the count": {100 * gb, dayMs, 12 * hourMs, 0},
 	}
+	return testseed.Scale(map[string]job{"nightly": jobs["nightly"]}, jobs)
 }
 
 func TestPeriodicLoadThatFitsIsNotRefused(t *testing.T) {

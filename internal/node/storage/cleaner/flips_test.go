@@ -18,6 +18,7 @@ import (
 	"weir/internal/node/storage"
 	"weir/internal/node/storage/producer"
 	"weir/internal/node/storage/segment"
+	"weir/test/harness/testseed"
 )
 
 var flipSeeds = flag.Int("flips", 450, "how many seeds TestFlippedBits runs")
@@ -212,7 +213,7 @@ func (e *env) harm(random *rand.Rand) (what string, movesBatch bool) {
 // TestFlippedBits damages a log and then reads, compacts or truncates it. The result must be that of an intact replica, at
 // once or after the repair that the operation asks for.
 func TestFlippedBits(t *testing.T) {
-	for seed := range uint64(*flipSeeds) {
+	for seed := range uint64(testseed.Scale(*flipSeeds/5, *flipSeeds)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 2))
 			gaps := random.IntN(2) == 0

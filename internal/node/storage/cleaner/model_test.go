@@ -328,7 +328,7 @@ func (f *cutFile) Sync() error            { f.fs.change(); return f.File.Sync() 
 func TestPowerCuts(t *testing.T) {
 	for seed := range uint64(1) {
 		changes := 0
-		for cut := 1; ; cut++ {
+		for cut := 1; ; cut += testseed.Scale(3, 1) {
 			e := newEnv(t, func(c *config.Topic) { c.SegmentBytes, c.MaxMessageBytes, c.FileDeleteDelayMs = 1500, 1000, 1000 })
 			m := newModel(e, seed)
 			for range 14 {

@@ -28,7 +28,7 @@ import (
 // and faults at any file operation (journalfaults_test.go). Each start is compared with a model (journalmodel_test.go).
 // A seed always gives the same run. With WEIR_SEEDS=1, a failure prints all steps.
 func TestJournalSimulation(t *testing.T) {
-	seeds, counts := testseed.List(t, 100), map[string]int{}
+	seeds, counts := testseed.List(t, testseed.Scale(20, 100)), map[string]int{}
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := newSimulation(t, seed, counts)

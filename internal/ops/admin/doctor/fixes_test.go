@@ -210,6 +210,7 @@ func resumesAt(offset int64) func(*patient) {
 }
 
 func TestPrintedFixesEndTheirTroubles(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	members := testnode.Nodes(3, testnode.Member{})
 	if testnode.Full() {

@@ -19,6 +19,7 @@ import (
 	"weir/internal/ops/admin/family"
 	"weir/internal/ops/admin/group"
 	"weir/internal/ops/admin/txn"
+	"weir/test/harness/testnode"
 	"weir/weirtest"
 )
 
@@ -83,6 +84,7 @@ func leak(t *testing.T, c *client.Client, n int, topicID [16]byte) error {
 }
 
 func TestLeaksAreNamedAndCostAHealthCheckNothing(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	nodes := weirtest.Start(t, weirtest.Topic("t", 10),
 		weirtest.Setting("offsets.topic.num.partitions", "1"),

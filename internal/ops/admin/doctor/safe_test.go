@@ -14,6 +14,7 @@ import (
 )
 
 func TestStopRisksTellMissingSegmentsFromDeletedOnes(t *testing.T) {
+	testnode.SkipIfShort(t)
 	t.Parallel()
 	broker := testnode.Member{Roles: testnode.BrokerOnly}
 	nodes := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{{}, broker, broker}})

@@ -24,6 +24,7 @@ import (
 	"weir/internal/node/metadata/kraft"
 	"weir/internal/node/metadata/metalog"
 	"weir/internal/node/storage/checkpoint"
+	"weir/test/harness/testseed"
 )
 
 const (
@@ -385,8 +386,8 @@ func TestPowerCutAtEachWrite(t *testing.T) {
 			disks := cutPower(disk, syncsVolume, func(fsys vfs.FS) { requireDone(t, runConvert(t, fsys, b.file, e)) })
 			requireConverted(t, disk.Crash(nil))
 			disks = append(disks, cutPower(disk, syncsVolume, func(fsys vfs.FS) { requireDone(t, runUndo(t, fsys, b.file)) })...)
-			for _, cut := range disks {
-				requireRecoverable(t, b, cut, e)
+			for i := 0; i < len(disks); i += testseed.Scale(5, 1) {
+				requireRecoverable(t, b, disks[i], e)
 			}
 			t.Logf("%d disks", len(disks))
 		})

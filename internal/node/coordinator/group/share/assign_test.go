@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/image"
+	"weir/test/harness/testseed"
 )
 
 // randomTopics returns topics with 1 to most partitions each.
@@ -68,7 +69,7 @@ func checkBalance(t *testing.T, seed uint64, subscribers []subscriber, ready Par
 }
 
 func TestAssignIsBalancedAndSticky(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range testseed.Scale[uint64](40, 200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		topics, ready := randomTopics(r, 1+r.IntN(3), 8)
 		partitions := 0

@@ -371,7 +371,7 @@ func (w *world) settle() {
 }
 
 func TestRandomHistories(t *testing.T) {
-	for _, seed := range testseed.List(t, 120) {
+	for _, seed := range testseed.List(t, testseed.Scale(24, 120)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &world{
 				T: t, rand: rand.New(rand.NewPCG(seed, 1)), faults: true, now: time.Unix(1e9, 0), image: image.New(),

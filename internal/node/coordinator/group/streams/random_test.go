@@ -259,7 +259,7 @@ func (w *world) settle() {
 }
 
 func TestRandomHistories(t *testing.T) {
-	for _, seed := range testseed.List(t, 100) {
+	for _, seed := range testseed.List(t, testseed.Scale(20, 100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			w := newWorld(t, 1+r.Int32N(7))

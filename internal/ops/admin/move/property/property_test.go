@@ -38,7 +38,7 @@ type world struct {
 
 func TestMovesOfEveryOrigin(t *testing.T) {
 	started, usualRuns := map[string]int{}, 0
-	for _, seed := range testseed.List(t, usualSeeds) {
+	for _, seed := range testseed.List(t, testseed.Scale(3, usualSeeds)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if seed <= usualSeeds {
 				usualRuns++
