@@ -37,7 +37,7 @@ PKG   := ./test/quick $(UNITS) ./test/harness/load
 JOBS  ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 TAGS  := interop,mutations
 
-.PHONY: build help run install uninstall dist test-server test test-process test-nodes test-seeds lint race kafka interop-deps interop-short generate clean
+.PHONY: build help run install uninstall dist test-server test test-process test-nodes test-sweeps test-seeds lint race kafka interop-deps interop-short generate clean
 .NOTPARALLEL:
 
 build: ## build the static binary bin/weir
@@ -78,18 +78,30 @@ dist: build
 test-server:
 	$(GO) build -buildvcs=false -tags faults -ldflags=-w -o bin/weir-under-test ./cmd/weir
 
+# Most unit tests have tiny heaps, and would spend up to half of their time in the garbage collector.
+test test-sweeps: export GOGC ?= 400
 test: $(if $(filter file,$(origin PKG)),test-server) ## run the unit tests, a short simulation and a failover; PKG=./internal/node/storage runs one package
 	$(CACHED_TEST) -short -p $(JOBS) -parallel 4 $(PKG)
 
-test-process: test-nodes test-seeds ## run the other tests that need only Go: real nodes, and more seeds of the simulation
+test-process: test-nodes test-sweeps test-seeds ## run the other tests that need only Go: real nodes, and more seeds
+test-process: SHORT :=
+test-process test-sweeps: export WEIR_INTEROP :=
 
+# By itself, as in CI, this target leaves out the slow tests. The longest packages begin first.
+SHORT := -short
+NODE_TESTS := ./test/process/cluster ./test/process/samples ./test/process/... ./test/kafka/... ./test/harness/testnode \
+	./test/long/... ./test/root/packaging ./test/root/compare ./bench
 test-nodes: test-server
-	$(TEST) -short -timeout 20m -p 3 -parallel 6 ./test/process/... ./test/kafka/... ./test/harness/testnode ./test/long/... ./test/root/packaging ./test/root/compare ./bench
+	$(TEST) $(SHORT) -timeout 40m -p 3 -parallel 6 $(NODE_TESTS)
+
+# The unit tests of which `make test` runs only a sample.
+test-sweeps:
+	$(CACHED_TEST) -timeout 60m -skip '^Test(Mirror)?Seeds$$' \
+	  $$(grep -rlE --include='*_test.go' 'testseed\.Scale|SkipIfShort' $(UNITS:/...=) | xargs dirname | sort -u)
 
 # With -v, the simulation prints how many seeds of each kind it ran.
 test-seeds:
 	$(GO) test -vet=off -timeout 60m -v -run 'Seeds$$' ./test/sim
-	$(CACHED_TEST) -timeout 60m -run 'Seeds$$|RandomSequences' ./internal/node/coordinator/group
 
 # Beyond its limit on renames, git shows moved files as new, and the linter would check old code.
 FOLLOW_RENAMES := n=$${GIT_CONFIG_COUNT:-0}; env GIT_CONFIG_COUNT=$$((n + 1)) GIT_CONFIG_KEY_$$n=diff.renameLimit GIT_CONFIG_VALUE_$$n=0
@@ -110,9 +122,13 @@ CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd 
 RACE := -race '-gcflags=github.com/go-zookeeper/zk=-race=false -dwarf=false'
 # Unchecked code would call allocators that do not tell the detector about reused memory, which then reports false races.
 race race-faults: export GOEXPERIMENT := nosizespecializedmalloc
-# These tests repeat one scenario for each bit, write or tick of the clock. `make test` runs them without the detector.
+# These tests repeat one scenario for each bit, write, seed, setting or tick. `make test` runs them without the detector.
 SWEEPS := PowerCut|FlippedB|CrashAtEvery|NodeOfAnotherHistory|EmptyVoters|ManyAppends|Restarted.*Clock
 SWEEPS := $(SWEEPS)|EqualsFullRecovery|ResumeIsRecovery|ResumeTornTail|LongSearch|HolesStopOnly|LargeFencing
+SWEEPS := $(SWEEPS)|DynamicKeysTakeEffect|NoSettingDeletes|MovesOfEveryOrigin|AllOriginsGive|UntilAgreesWithAModel
+SWEEPS := $(SWEEPS)|WaitingVoterSays|StartsWithAWrongClock|SwappedAddresses|RetryIsRecognizedBehind|DamagedIndexOfAClosed
+SWEEPS := $(SWEEPS)|NoOldCopyLeaves|InterruptedRewrite|TestSchemas/a_crowd
+# Go's test cache leaves out the packages that a change cannot affect.
 race:
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short $(RACE) -skip '^TestLargeRecord|$(SWEEPS)' $(CONCURRENT)
 
@@ -126,11 +142,11 @@ interop-deps: kafka
 	flock test/kafka $(GO) test -count=1 -vet=off -timeout 30m ./test/kafka/clients -run '^TestDownload$$' -download $(RELEASES)
 
 # The comparisons with Apache Kafka that do not depend on other projects' timing; needs kcat.
-SHORT_INTEROP := DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders|ClientLoginsShort|(Tour|Concepts|FirstCluster|SecuredCluster)Page
+SHORT_INTEROP := JavaProducer|KcatLines|KcatKeysAndHeaders|ClientLoginsShort|(Tour|Concepts|FirstCluster|SecuredCluster)Page
 interop-short: kafka
 	$(TEST) -tags interop -run Interop ./internal/common/protocol/records
 	$(TEST) ./test/kafka/migration ./test/kafka/interop ./test/process/security ./test/kafka/clients \
-	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test($(SHORT_INTEROP))$$'
+	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^TestDataDirectory$$/from_Weir|^Test($(SHORT_INTEROP))$$'
 
 include test/long/targets.mk bench/targets.mk
 

@@ -114,7 +114,7 @@ func TestGateNeedsEveryPartOnThePresentCode(t *testing.T) {
 	t.Parallel()
 	const (
 		parts = "ci full-backup full-compat full-restore full-security full-wire newest-clients " +
-			"release-cluster release-sim"
+			"release-cluster release-sim test-process"
 		// The tests that the long check leaves to its timed parts must not be skipped here.
 		standIns = parts + ":\n\t@echo $@ >>ran; test -z '$(TIMED_APART)' && ! grep -qsx $@ broken\n"
 		setUp    = `git init -q; echo "$MAKEFILE" >Makefile; printf 'test\nran\n' >.gitignore; mkdir -p test/long; ` +

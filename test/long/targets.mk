@@ -23,7 +23,7 @@ LANE_2 := kafka-diff $(filter-out $(TIMED),$(AS_ROOT:%=test-%)) release-interop 
 LANE_3 := release-sim release-sim-mirror fuzz race-faults release-mutations
 IDLE   := nice -n 19
 
-# The lanes of the gate, which follow .ci/run. None of their parts may need root or an idle machine.
+# The lanes of the gate, which follow .ci/run and the slow tests that it leaves out. None of their parts may need root or an idle machine.
 GATE_LANES := 'newest-clients release-cluster full-security' 'full-compat full-wire' 'full-backup' 'release-sim full-restore'
 
 LAST_RELEASE = $(shell sed -n 's/^const Last = "\(.*\)"/\1/p' test/harness/released/released.go)
@@ -40,7 +40,7 @@ export WEIR_SUITES
 PART_MAKE := $(MAKE)
 
 gate: ## run or continue what a release must pass; needs Java, but not root
-	@MAKE='$(PART_MAKE)' TABLE=gate WHOLE_CHECK=1 test/long/run --first ci $(GATE_LANES)
+	@MAKE='$(PART_MAKE)' TABLE=gate WHOLE_CHECK=1 test/long/run --first 'ci test-process' $(GATE_LANES)
 
 # With the seeds that CI uses.
 ci:
@@ -173,7 +173,7 @@ portable:
 
 race-faults:
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short $(RACE) -timeout 120m ./test/sim
-	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short $(RACE) -timeout 60m -run '$(SWEEPS)' $(CONCURRENT)
+	CGO_ENABLED=1 WEIR_SEEDS=5 WEIR_INTEROP= $(TEST) $(RACE) -timeout 60m -run '$(SWEEPS)' $(CONCURRENT)
 	CGO_ENABLED=1 $(TEST) -short $(RACE) -timeout 30m ./test/process/damage
 
 # Each fuzz target for FUZZTIME: a number of inputs, or a duration such as 30s.
