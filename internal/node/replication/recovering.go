@@ -9,8 +9,8 @@ import (
 	"weir/internal/node/replication/fitness"
 )
 
-// After a crash the logs are recovered while this broker is in the cluster already
-// (availability C10). Those that others could lead meanwhile come first, and the broker
+// After a crash the logs are recovered while this broker is in the cluster already.
+// Those that others could lead meanwhile come first, and the broker
 // is unfenced when they are there. The others, which nobody else can serve, are served
 // one by one as they are recovered; until then their replicas are ErrRecovering.
 

@@ -352,8 +352,8 @@ func featuresForbid(f image.Features, res image.Resource, key string, value *str
 	return nil
 }
 
-// electSoon has leaderless partitions looked at as soon as unclean elections may have been allowed: whoever does that waits for it
-// (availability promise C5). Apache Kafka lets up to unclean.leader.election.interval.ms, five minutes, pass.
+// electSoon checks the partitions without a leader as soon as unclean elections may have been allowed, because the
+// operator is waiting for that. Apache Kafka waits for up to unclean.leader.election.interval.ms, five minutes.
 func (c *Core) electSoon(s Step, recs []records.Versioned) {
 	for _, v := range recs {
 		if r, ok := v.Record.(*records.ConfigRecord); ok && r.Name == keyUnclean && c.o.UncleanIntervalMs > 0 {

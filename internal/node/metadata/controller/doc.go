@@ -11,7 +11,8 @@
 // Step, which holds everything that has been appended, committed or not.
 //
 // What Kafka does not store either, such as the brokers' sessions and the timers, is in the struct soft. It starts
-// empty when a node becomes the active controller ([Core.Activate]). Error codes and their texts are Kafka's.
+// empty when a node becomes the active controller ([Core.Activate]). Errors have Kafka's codes and texts, where
+// Kafka has the same error.
 //
 // # Where to look
 //
@@ -40,10 +41,11 @@
 //
 //   - The most complete log among the eligible replicas wins.
 //   - Another log wins only if it holds all of that one and more, because it then replaces no record.
-//   - The election waits for missing reports for at most a session timeout.
+//   - The election waits for missing reports for at most a session timeout. A new controller begins that wait again.
 //
 // If no eligible replica is left, the election is an unclean recovery (recovery.go). It takes the log with the highest
-// last leader epoch and then the highest end offset, and committed records may be lost.
+// last leader epoch and then the highest end offset, or a longer log that holds all of that one. Committed records may
+// be lost.
 //
 // # An example
 //
@@ -65,6 +67,7 @@
 //
 // Electing the highest leader epoch among all logs would need no ELR, but can lose a committed record. Suppose that
 // broker 1 stores x in epoch 1, which broker 3 copies. Broker 2 stores y at that offset in epoch 2, and fails. Broker 3
-// leads in epoch 3, commits x, and appends nothing. After a power cut, the log of broker 2 has the highest epoch, and
-// only the ELR shows that x was committed.
+// leads in epoch 3, commits x, and appends nothing. An epoch without records is not synced at once, so after a power
+// cut broker 3 may report epoch 1 again. The log of broker 2 then has the highest epoch, and only the ELR shows that x
+// was committed.
 package controller

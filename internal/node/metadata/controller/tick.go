@@ -112,7 +112,7 @@ func (c *Core) expired(nowMs int64) []BrokerRef {
 	return out
 }
 
-// returned starts the wait after which a broker that came back gets its preferred leaderships again (availability promise C4).
+// returned starts the wait after which a broker that came back gets its preferred leaderships again.
 func (c *Core) returned(ses *session, nowMs int64) {
 	ses.unfencedMs = nowMs
 	c.scheduleReturn(ses, nowMs)

@@ -21,7 +21,8 @@
 //     may have been replaced. Apache Kafka has no such setting, so its nodes are never judged.
 //  2. Only time in which this node could have heard the peer counts. The clock stops while this node does not run
 //     ([Core.advance]), and a broker is not judged while the response to its last heartbeat is held here.
-//  3. The timeout never falls below Timing.TimeoutMs. It grows with recent delays, and after a wrong verdict.
+//  3. The timeout never falls below Timing.TimeoutMs. It grows with recent delays, and after a wrong verdict. A verdict
+//     counts as wrong if the peer responds within 1.5 s of becoming suspect; a longer silence was a real outage.
 //  4. No broker is reported while more than one, and more than a third of all, are failing, because the fault is then
 //     probably here. The exception is that they share a rack, and a broker of another rack responds.
 //

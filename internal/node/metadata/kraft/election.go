@@ -351,7 +351,7 @@ func (c *Core) successionWait(order []Replica) int64 {
 	return c.t.BackoffMaxMs
 }
 
-// refused hurries when the leader's process is gone (availability C3(d)).
+// refused hurries when the leader's process is gone.
 func (c *Core) refused(id int32) {
 	if id != c.state.Leader || id == c.self.ID || !c.isVoter() || c.quick {
 		return

@@ -56,7 +56,7 @@ type Installing struct{ Failed bool }
 
 // Refused reports that a node actively refused a connection (ECONNREFUSED) at
 // an address where it listens: its process is gone. A time-out is no proof and
-// is not reported. See availability C3(d).
+// is not reported.
 type Refused struct{ ID int32 }
 
 // Resign gives up leadership, for a shutdown or after a failed append. A

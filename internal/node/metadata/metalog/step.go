@@ -482,8 +482,7 @@ func (l *Log) Response(r kraft.Response) {
 	l.respond(r)
 }
 
-// Refused tells that node id refused a connection at an address of its own
-// (availability C3(d)).
+// Refused tells that node id refused a connection at an address of its own.
 func (l *Log) Refused(id int32) {
 	l.mu.Lock()
 	defer l.unlock()

@@ -200,7 +200,7 @@ func changesState(v records.Versioned) bool {
 }
 
 // tellUnclean counts and logs the elections among records that may lose what was
-// acknowledged (availability C5). The new leader tells how far its log reaches.
+// acknowledged. The new leader tells how far its log reaches.
 func (n *Node) tellUnclean(res controller.Result, img *image.Image) {
 	for _, v := range res.Records {
 		r, ok := v.Record.(*records.PartitionChangeRecord)
@@ -286,7 +286,7 @@ func (n *Node) planTick(now time.Time) {
 
 const tickTimer = "tick"
 
-// FenceDead fences brokers whose processes have ended (availability C3(b)) as the
+// FenceDead fences brokers whose processes have ended as the
 // active controller. statemachine.ErrNotLeader: this node is not it.
 func (n *Node) FenceDead(ctx context.Context, dead []controller.BrokerRef) error {
 	for len(dead) > 0 {

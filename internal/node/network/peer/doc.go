@@ -19,5 +19,5 @@
 //
 // Errors are of type *[Error]. Its Kind tells what the failure proves: only
 // Refused can prove that a process is gone, and only when it had answered at that
-// address before ([Error.Gone], availability C3).
+// address before ([Error.Gone]).
 package peer

@@ -55,7 +55,7 @@ type Error struct {
 	Node int32  // -1 when the node's id is not known
 	Addr string // host:port that was tried last; empty before there was one
 	// Gone is set when an address that had answered before refused the connection
-	// and none was merely silent: the node's process has ended (availability C3).
+	// and none was merely silent: the node's process has ended.
 	Gone bool
 	Err  error // what the system said; may be nil
 

@@ -107,7 +107,7 @@ type copied struct {
 }
 
 // firstBackoff is the pause after a first failure: most end within milliseconds,
-// when the leader has read the same metadata (availability C3(f)).
+// when the leader has read the same metadata.
 const firstBackoff = 10 * time.Millisecond
 
 func (f *fetcher) change(c change) {

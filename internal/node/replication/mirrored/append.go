@@ -195,7 +195,7 @@ func (w *writer) makeRoom(bytes int, last int64) error {
 	return nil
 }
 
-// flush appends as a follower would: the source's leader has applied the rules for producers.
+// flush appends without the rules for producers, which the source's leader has applied.
 func (w *writer) flush() error {
 	if len(w.pending) == 0 {
 		return nil

@@ -17,9 +17,10 @@
 //	appends with     Replica.AppendAsFollower              Mirror.Append, which needs min.insync.replicas
 //	leader epochs    keeps those of the batches            replaces them with its own
 //	missing offsets  leaves the gap                        fills the gap with empty batches
+//	syncs            many logs together, after a fetch     each log by itself, within the append
 //	high watermark   takes the leader's                    computes it from its own ISR
 //	if logs differ   truncates to the last common epoch    stops until an operator decides (addon/mirror/track)
-//	retention        applies the topic's settings          is off; Mirror.FollowLogStart follows the source
+//	retention        applies the topic's settings          only local retention; FollowLogStart follows the source
 //	producers        are sent to the leader                get a StateError until the mirror ends
 //	takes writes     after an election, with its           after a promotion or a failover; Mirror.AbortOpen aborts
 //	                 transactions still open               open transactions, whose coordinators are at the source

@@ -30,7 +30,8 @@
 //     partition again. The offset of this second fetch is its confirmation ([Replica.Fetched]).
 //
 // After 2 and 3, package isr raises the high watermark to the lowest of the commit limit and the offsets that the
-// followers have confirmed. publishLocked then decides every Commit that it has passed.
+// followers have confirmed. publishLocked then decides every Commit that it has passed. That wakes the producer's
+// connection, which sends the acknowledgement (writeOwed in package network).
 //
 // # Invariants
 //
