@@ -56,7 +56,7 @@ func CheckBitnami(in config.Input) error {
 			reason = other.File + " has another value for " + other.Key + "; remove one of the two"
 		case hasRole && !isHarmless(s, all):
 			reason = "the node's role is not in Bitnami's spelling, so this variable may be a leftover; rename it to " +
-				s.File + " if it is meant to apply, or remove it (see docs/operate/upgrading.md)"
+				s.File + " if it is meant to apply, or remove it (see docs/reference/how-settings-apply.md)"
 		default:
 			continue
 		}
