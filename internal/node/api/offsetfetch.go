@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/common/protocol/wire"
+	"weir/internal/node/coordinator/groupruntime"
 )
 
 // OffsetFetch reads the committed offsets of groups (API key 9), versions 0–10.
@@ -27,6 +28,7 @@ func (*OffsetFetch) Key() kmsg.Key { return kmsg.OffsetFetch }
 // Handle asks the coordinator for each group.
 func (h *OffsetFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.OffsetFetchRequest](r)
+	ctx = groupruntime.WithClientID(ctx, c.ClientID())
 	res := responseTo[*kmsg.OffsetFetchResponse](r)
 	if req.Version >= 8 {
 		res.Groups = make([]kmsg.OffsetFetchResponseGroup, 0, len(req.Groups))

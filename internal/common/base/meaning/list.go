@@ -187,6 +187,9 @@ func listFields() Section {
 			{"0.3", quotePrefix(MirrorGrowPrefix) + " in IncrementalAlterConfigs", "grows a mirror", "only stores it"},
 			{"0.3", "member " + quote(MirrorCommitMember) + " in OffsetCommit", "copies offsets", "refuses it"},
 			{"0.4", "member " + quote(MirrorReleaseMember), "lets copied offsets expire", "refuses it"},
+			{"0.10", "member " + quote(SeekMember), "moves a running group", "refuses it while the group has members"},
+			{"0.10", quotePrefix(SeekPrefix) + " as an offset's metadata",
+				"a late commit does not undo that move", "only stores it"},
 		},
 	}
 }

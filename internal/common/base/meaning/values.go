@@ -118,6 +118,8 @@ const (
 	MirrorGrowPrefix    = "weir.mirror.partitions." // a config in IncrementalAlterConfigs
 	MirrorCommitMember  = "weir.mirror"             // a member id in OffsetCommit
 	MirrorReleaseMember = "weir.mirror.release"     // a member id in OffsetCommit
+	SeekMember          = "weir.seek"               // a member id in OffsetCommit
+	SeekPrefix          = "weir.seek:"              // the metadata of an offset that such a commit has stored
 	GroupsTag           = 22354                     // a tagged field of an Envelope's principal
 	AvoidLeadingTag     = 22355                     // an empty tagged field of BrokerHeartbeat
 	SlownessTag         = 22356                     // a tagged field of BrokerHeartbeat, with JSON

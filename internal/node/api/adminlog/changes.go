@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/common/base/meaning"
 )
 
 type describer func(c *changes, req kmsg.Request, res kmsg.Response)
@@ -54,7 +56,7 @@ var describers = [...]describer{
 func Covers(req kmsg.Request, clientID string) bool {
 	switch q := req.(type) {
 	case *kmsg.OffsetCommitRequest:
-		return q.Generation < 0 && q.MemberID == ""
+		return q.Generation < 0 && q.MemberID == "" || q.MemberID == meaning.SeekMember
 	case *kmsg.LeaveGroupRequest:
 		return slices.ContainsFunc(q.Members, isRemoval)
 	case *kmsg.WriteTxnMarkersRequest: // coordinators are broker-N-txn-markers, or in Apache Kafka broker-N-txn-marker-sender

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"time"
 	"unicode/utf16"
 
@@ -30,12 +31,13 @@ func (c *Core) Commit(s Step, q *kmsg.OffsetCommitRequest, to classic.Waiter) Re
 			p := &t.Partitions[j]
 			e := kmsg.NewOffsetCommitResponseTopicPartition()
 			e.Partition = p.Partition
+			key := OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}
+			isSkipped, lateErr := c.judgeLateCommit(s, q.MemberID, key, p.Offset)
 			if p.Metadata != nil && longer(*p.Metadata, c.config.MaxMetadata) {
 				e.ErrorCode = kerr.OffsetMetadataTooLarge.Code
-			} else if err := check(t.TopicID, p.Partition); err != nil {
+			} else if err := cmp.Or(check(t.TopicID, p.Partition), lateErr); err != nil {
 				return Result{Answers: []classic.Answer{{To: to, Response: CommitRefused(q, err)}}}
-			} else {
-				key := OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}
+			} else if !isSkipped {
 				o := commitOf(s, q, t, p)
 				c.checkLateCommit(s, key, o)
 				c.checkKeptPosition(s, q.Generation, key, o, &r)

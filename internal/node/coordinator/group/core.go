@@ -67,6 +67,8 @@ type soft struct {
 	expiry    time.Time // when offsets and groups are to be checked for their age, zero for never
 	// lowered has the offsets that Reconcile has replaced by lower ones, until their groups commit something else.
 	lowered map[OffsetKey]*Offset
+	// fetchedSeeks has the metadata of the offsets that a seek has stored, for each client that has fetched them.
+	fetchedSeeks map[seekReader]string
 }
 
 // Stats counts what the core did since it was made.
@@ -86,6 +88,7 @@ func noSoft() soft {
 	return soft{
 		groups: map[string]*classic.Group{}, sizes: map[string]int64{}, consumers: map[string]*consumer.Soft{},
 		lowered: map[OffsetKey]*Offset{}, running: map[string]*classic.Group{}, former: formerTopics{},
+		fetchedSeeks: map[seekReader]string{},
 	}
 }
 
@@ -195,6 +198,7 @@ func (c *Core) Due(s Step) Result {
 	case at.Equal(c.soft.expiry):
 		c.soft.expiry = time.Time{}
 		c.soft.former.prune(s.Now)
+		c.pruneFetchedSeeks(s.State)
 		if s.State.NumGroups() == 0 && len(c.soft.former) == 0 {
 			return Result{} // the next group sets it again
 		}

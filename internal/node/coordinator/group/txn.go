@@ -1,6 +1,8 @@
 package group
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,11 +30,13 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 			p := &t.Partitions[j]
 			e := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			e.Partition = p.Partition
+			key := OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}
+			isSkipped, lateErr := c.judgeLateCommit(s, q.MemberID, key, p.Offset)
 			if p.Metadata != nil && longer(*p.Metadata, c.config.MaxMetadata) {
 				e.ErrorCode = kerr.OffsetMetadataTooLarge.Code
-			} else if err := check(t.TopicID, p.Partition); err != nil {
+			} else if err := cmp.Or(check(t.TopicID, p.Partition), lateErr); err != nil {
 				return Result{Answers: []classic.Answer{{To: to, Response: TxnCommitRefused(q, txnCommitError(q, err))}}}
-			} else {
+			} else if !isSkipped {
 				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, ExpireMs: -1, TopicID: t.TopicID}
 				o.CommitMs = s.stampCommit(t.TopicID, p.Partition, s.Wall.StampMs(s.Now))
 				if o.LeaderEpoch > 0 { // 0 may be a field that was not set, and a transaction must not be repeated
@@ -44,7 +48,7 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 				}
 				r.Records = append(r.Records, Record{
 					Producer: q.ProducerID, Epoch: q.ProducerEpoch, Guard: guard, Delta: int32(len(r.Records)),
-					Offset: &OffsetRecord{Key: OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}, Value: o},
+					Offset: &OffsetRecord{Key: key, Value: o},
 				})
 			}
 			row.Partitions = append(row.Partitions, e)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/common/base/clock"
+	"weir/internal/common/base/meaning"
 	"weir/internal/node/coordinator"
 	"weir/internal/node/coordinator/group"
 	"weir/internal/node/coordinator/group/classic"
@@ -71,6 +72,9 @@ func (g *Groups) Commit(ctx context.Context, q *kmsg.OffsetCommitRequest) *kmsg.
 		r, err = g.commitMirrored(ctx, q)
 	} else {
 		r, err = g.ask(ctx, q.Group, q, "commit", func(c *group.Core, s group.Step, to classic.Waiter) group.Result {
+			if q.MemberID == meaning.SeekMember {
+				return c.Seek(s, q, to)
+			}
 			s.TracksEpochs = tracksEpochs(ctx)
 			return c.Commit(s, q, to)
 		})
@@ -96,6 +100,9 @@ func (g *Groups) Fetch(ctx context.Context, q *kmsg.OffsetFetchRequestGroup, sta
 	res, err := g.fetchStored(ctx, q, stable)
 	if err == nil {
 		err = g.fillStarts(ctx, &res)
+	}
+	if err == nil {
+		err = g.noteFetchedSeeks(ctx, q.Group, &res)
 	}
 	if err != nil {
 		return kmsg.OffsetFetchResponseGroup{}, err

@@ -83,6 +83,15 @@ func (g *Group) remove(s *Step, m *Member, why string) {
 	g.members.remove(m)
 }
 
+// RemoveAll empties the group. Its members learn that they are unknown, and join again.
+func (g *Group) RemoveAll(s *Step, why string) {
+	for _, m := range g.Members() {
+		g.remove(s, m, why)
+		g.failHeld(s, m, kerr.UnknownMemberID)
+	}
+	g.becomeEmpty(s)
+}
+
 // Leave handles LeaveGroup and returns the entries of its response.
 func (g *Group) Leave(s *Step, entries []kmsg.LeaveGroupRequestMember) []kmsg.LeaveGroupResponseMember {
 	out := make([]kmsg.LeaveGroupResponseMember, len(entries))

@@ -52,6 +52,14 @@ func (g *Group) Downgrades(s *Step, out []*Member) bool {
 	return s.Config.mayDowngrade(g.Size()-len(out), classics)
 }
 
+// Members returns all members, ordered by their ids.
+func (g *Group) Members() (all []*Member) {
+	for _, m := range sorted.All(g.members) {
+		all = append(all, m)
+	}
+	return all
+}
+
 // Remove takes distinct members out of a group that stays a consumer group.
 func (g *Group) Remove(s *Step, out []*Member) {
 	d := draft{g, s}
