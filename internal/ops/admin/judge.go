@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"weir/internal/addon/registry"
@@ -39,6 +40,9 @@ const (
 	RiskCutsOff
 	RiskKeepsLittle
 	RiskLosesWrites
+	RiskLosesRecords
+	RiskRepeatsRecords
+	RiskChangesSchemas
 )
 
 var riskTitles = [...]string{
@@ -65,6 +69,9 @@ var riskTitles = [...]string{
 	RiskCutsOff:        "This can lock you out",
 	RiskKeepsLittle:    "This keeps next to nothing",
 	RiskLosesWrites:    "One failure can lose records",
+	RiskLosesRecords:   "Some records are left out",
+	RiskRepeatsRecords: "Applications get records again",
+	RiskChangesSchemas: "The schemas may differ",
 }
 
 // Risk is one way in which a change can do harm. Each needs consent: a yes, --yes, or a name typed in the console.
@@ -136,10 +143,22 @@ func (j Judge) logins() NodeLogins {
 	return j.ReadLogins()
 }
 
-// JudgeGrowth judges adding partitions to a topic.
-func JudgeGrowth() []Risk {
-	return []Risk{{RiskMovesKeys, "Partitions cannot be removed again. Keys will map to other partitions, " +
-		"so a key's new records can be read before its old ones."}}
+// JudgeGrowth judges adding partitions to a topic with a cleanup.policy, which is "" if it is unknown.
+func JudgeGrowth(policy string) []Risk {
+	const stranded = ", so the old values of those keys stay for ever: no later record or tombstone removes them, " +
+		"and an application that rebuilds its table gets deleted keys back."
+	text := "Partitions cannot be removed again. Keys will map to other partitions, " +
+		"so a key's new records can be read before its old ones."
+	switch {
+	case strings.TrimSpace(policy) == "compact":
+		text += " The topic is compacted" + stranded
+	case strings.Contains(policy, "compact"):
+		text += " The topic is compacted, but no later record or tombstone removes the old values of those keys. " +
+			"They stay until retention deletes them."
+	case policy == "":
+		text += " The topic may be compacted" + stranded
+	}
+	return []Risk{{RiskMovesKeys, text}}
 }
 
 // JudgeQuota judges setting a limit for an entity, in which a nil name is the default.

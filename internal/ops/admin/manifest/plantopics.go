@@ -134,7 +134,9 @@ func (p *Plan) planSize(want Topic, have TopicState) {
 			"or delete it with all its records: weir topic delete %[1]s", want.Name, have.Partitions)
 	default:
 		detail := describeUpdate("partitions", have.Partitions, want.Partitions)
-		p.addChange(Update, "topic", want.Name, detail, admin.JudgeGrowth()...)
+		const key = "cleanup.policy"
+		policy := cmp.Or(want.Config[key].Value, have.Config[key], have.Inherited[key])
+		p.addChange(Update, "topic", want.Name, detail, admin.JudgeGrowth(policy)...)
 		p.Grow = append(p.Grow, Growth{want, have.Partitions})
 	}
 }

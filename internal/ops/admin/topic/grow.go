@@ -51,7 +51,9 @@ func PlanGrowth(ctx context.Context, c *client.Client, t admin.Topic, total int3
 	if err != nil {
 		return nil, err
 	}
-	plan.Risks = admin.JudgeGrowth()
+	const key = "cleanup.policy"
+	configs, _ := c.TopicConfigs(ctx, client.AnyNode, []string{t.Name}, key) // The verdict allows for not knowing it.
+	plan.Risks = admin.JudgeGrowth(configs[t.Name][key])
 	plan.FindGroups(ctx, c, leaveGroups)
 	return plan, nil
 }

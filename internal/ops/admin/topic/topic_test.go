@@ -124,6 +124,12 @@ func testGrowth(t *testing.T, c *client.Client) {
 	plan, err := PlanGrowth(t.Context(), c, orders, 2, false)
 	must(t, err)
 	expectRisks(t, plan.Preview, "Keys will map to other partitions", admin.RiskMovesKeys)
+	if text := plan.Risks[0].Text; strings.Contains(text, "compacted") {
+		t.Errorf("orders is not compacted, but the warning is: %s", text)
+	}
+	plan, err = PlanGrowth(t.Context(), c, describe(t, c, "table"), 2, false)
+	must(t, err)
+	expectRisks(t, plan.Preview, "is compacted, so the old values of those keys stay", admin.RiskMovesKeys)
 	_, err = PlanGrowth(t.Context(), c, orders, 1, false)
 	expectError(t, err, "partitions cannot be removed")
 	_, err = PlanGrowth(t.Context(), c, describe(t, c, "__consumer_offsets"), 99, false)

@@ -51,7 +51,7 @@ func (f *fixture) fill(topic string, keys int, h keyed.Hash, count int) {
 	f.Check(f.ProduceSync(f.t.Context(), records...).FirstErr())
 }
 
-func (f *fixture) expect(o Options, stdin string, wantCode int, texts ...string) {
+func (f *fixture) expect(o Options, stdin string, wantCode int, texts ...string) string {
 	f.t.Helper()
 	f.fetches.Store(0)
 	cluster := client.Options{
@@ -69,6 +69,7 @@ func (f *fixture) expect(o Options, stdin string, wantCode int, texts ...string)
 	if code != wantCode || slices.ContainsFunc(texts, isMissing) {
 		f.t.Errorf("exit code %d and %q, want %d and %q", code, stderr, wantCode, texts)
 	}
+	return stderr
 }
 
 func (f *fixture) describe(topic string) admin.Topic {
@@ -309,5 +310,15 @@ func TestBatchesAreLarge(t *testing.T) {
 	f.visit("many", func(r *reader.Record) { partitions[r.Partition] = true })
 	if len(batches) > 10 || len(partitions) < 4 {
 		t.Errorf("1 MB went into %d batches, and into %d of 4 partitions", len(batches), len(partitions))
+	}
+}
+
+func TestTombstoneSaysWhenItErasesNothing(t *testing.T) {
+	f := start(t, weirtest.Topic("events", 1), weirtest.Topic("table", 1, "cleanup.policy=compact"))
+	f.expect(Options{Topic: "events", Key: user(1), Tombstone: true}, "", 0, "erases nothing")
+	for _, o := range []Options{{Topic: "table", Key: user(1), Tombstone: true}, {Topic: "events", Value: []byte("v")}} {
+		if stderr := f.expect(o, "", 0, "Wrote 1"); strings.Contains(stderr, "erases") {
+			t.Errorf("%s: %s", o.Topic, stderr)
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"io"
 	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,6 +75,9 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 	t := &tally{env: e, acknowledge: o.Acknowledge, failed: make(chan struct{})}
 	cluster.Observe = t.observe
 	props := chooseSettings(ctx, c, topic.Name, !lacks(kmsg.ACLOperationDescribeConfigs))
+	if o.Tombstone && !lacks(kmsg.ACLOperationDescribeConfigs) {
+		explainTombstone(ctx, e, c, topic.Name)
+	}
 	partitioner := client.NewPresetPartitioner(props, smallBatchSize)
 	newProducer := client.NewProducer
 	if o.JSON {
@@ -124,6 +128,17 @@ func (o *Options) prepare(ctx context.Context, c *client.Client) (admin.Topic, e
 		o.decoder = o.decoder.WithCluster(c)
 	}
 	return topic, err
+}
+
+// explainTombstone says so if a tombstone will erase nothing. It is still written, because consumers may act on it.
+func explainTombstone(ctx context.Context, e *cli.Env, c *client.Client, topic string) {
+	const key = "cleanup.policy"
+	configs, err := c.TopicConfigs(ctx, client.AnyNode, []string{topic}, key)
+	policy, isKnown := configs[topic][key]
+	if err == nil && isKnown && !strings.Contains(policy, "compact") {
+		e.Errorf("Warning: %s is not compacted, so a tombstone erases nothing there. The key's earlier records stay, "+
+			"and consumers get one more with a null value.", topic)
+	}
 }
 
 // chooseSettings returns those of the producer. Without the topic's max.message.bytes, it keeps the clients' limits.
