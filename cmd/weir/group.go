@@ -21,6 +21,7 @@ func groupCommand() *cobra.Command {
 		listGroupsCommand(),
 		describeGroupsCommand(),
 		seekCommand(),
+		skipCommand(),
 		deleteGroupsCommand(),
 	)
 	pointToTool(cmd, "consumer-groups")
@@ -61,8 +62,10 @@ func seekCommand() *cobra.Command {
 	var m group.Move
 	var offset, shift int64
 	cmd := &cobra.Command{
-		Use: "seek GROUP [start|end|TIME]", Aliases: []string{"reset"}, Short: "Move the offsets of a group without members",
-		Long: `Shows the new offsets of a group without members, asks, and stores exactly those.
+		Use: "seek GROUP [start|end|TIME]", Aliases: []string{"reset"}, Short: "Move the offsets of a group",
+		Long: `Shows the new offsets of a group, asks, and stores exactly those. Running
+consumers continue there without a restart. The members of a share group or a
+Kafka Streams application must be stopped first.
 
 ` + timeHelp,
 		Example: `  weir group seek billing start
@@ -86,6 +89,35 @@ func seekCommand() *cobra.Command {
 	cmd.Flags().Int64Var(&shift, "shift", 0, "move by this `number` of offsets; a negative one moves back")
 	cmd.Flags().StringArrayVarP(&m.Topics, "topic", "t", nil, "only this `topic`, or its partitions as in orders:0,2; may be repeated")
 	return askingCommand(cmd, func(ctx context.Context, s *session, args []string) error { return group.Seek(ctx, s, args[0], m) })
+}
+
+func skipCommand() *cobra.Command {
+	var k group.Skipping
+	var last int64
+	cmd := &cobra.Command{
+		Use: "skip GROUP", Short: "Move a group past the record at which it is stuck, and keep a copy",
+		Long: `Copies the group's next record to a topic, and then moves the group past it.
+Running consumers join again, and continue after it.
+
+Consumers usually commit after several records, so the one that fails may come
+later. Name its offset then, and all records up to it are copied and skipped.`,
+		Example: `  weir group skip billing
+  weir group skip billing --topic orders:3 --offset 1207`,
+	}
+	cmd.Args = cobra.MatchAll(arguments(1, 1), func(cmd *cobra.Command, _ []string) error {
+		k.Last = optional(cmd, "offset", last)
+		if last < 0 {
+			return errors.New("--offset is 0 or more")
+		}
+		return nil
+	})
+	f := cmd.Flags()
+	f.StringVarP(&k.Partition, "topic", "t", "", "the `partition`, as in orders:3, if several have unread records")
+	f.Int64Var(&last, "offset", 0, "skip the records up to and including this `offset`")
+	f.StringVar(&k.KeepIn, "keep-in", "", "the `topic` for the copies, which is created if needed (default dlq.GROUP)")
+	return askingCommand(cmd, func(ctx context.Context, s *session, args []string) error {
+		return group.Skip(ctx, s, args[0], k)
+	})
 }
 
 func deleteGroupsCommand() *cobra.Command {

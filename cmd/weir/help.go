@@ -30,7 +30,9 @@ func commandGroups() []commandGroup {
 			"server", "demo", "sandbox", "console", "doctor", "top", "safe-to-stop", "drain", "rebalance",
 			"decommission", "move",
 		}},
-		{title: "Copy and recover", commands: []string{"backup", "restore", "mirror", "recover-quorum", "adopt"}},
+		{title: "Copy and recover", commands: []string{
+			"copy", "backup", "restore", "mirror", "recover-quorum", "adopt",
+		}},
 		{title: "Other commands", namesOnly: true, commands: []string{
 			"plan", "install-tools", "completion", "man-pages", "helm-hook", "zookeeper-server", "version", "help",
 		}},

@@ -19,7 +19,7 @@ type session = topic.Session
 // addShortCommands adds Weir's own commands for everyday work. weir cluster keeps the sub-commands of Apache Kafka's tool.
 func addShortCommands(root *cobra.Command) {
 	root.AddCommand(produceCommand(), consumeCommand(), topicCommand(), groupCommand(), schemaCommand())
-	root.AddCommand(userCommand(), aclCommand(), quotaCommand())
+	root.AddCommand(copyCommand(), userCommand(), aclCommand(), quotaCommand())
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "cluster" {
 			cmd.Long = cmd.Short + "."

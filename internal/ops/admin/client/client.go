@@ -189,6 +189,11 @@ func (c *Client) OpenAt(address string) (*Client, error) {
 	return Open(Options{Bootstrap: address, Name: c.name, Login: c.login, Rights: c.rights}, c.Props)
 }
 
+// OpenAgain returns another client of the same cluster and user, with options for producing or consuming.
+func (c *Client) OpenAgain(more ...kgo.Opt) (*Client, error) {
+	return Open(Options{Bootstrap: c.bootstrap, Name: c.name, Login: c.login, Rights: c.rights}, c.Props, more...)
+}
+
 // ConnectTo is Connect for a tool whose flags include cli.Where.
 func ConnectTo(e Command, p *cli.Parsed) (*Client, error) {
 	return Connect(Options{

@@ -101,6 +101,16 @@ var troubles = []trouble{
 			return nil
 		})
 	}},
+	{
+		name: "poisoned", slow: true, watch: true, step: advice.Step{
+			Finding: "group poisoned makes no progress", Fix: "is the cause, skip it", Moves: []string{"poisoned"},
+			Prints: "has skipped 1 record", Stays: true,
+		},
+		cause: func(p *patient) {
+			p.backlog(2, time.Hour)
+			p.member().PollRecords(p.Context(), 1)
+		},
+	},
 	{name: "cordoned", slow: true, cause: decommission, step: advice.Step{Finding: "broker 4 is cordoned and empty", Fix: "lift the cordon"}},
 	{name: "replaced", slow: true, step: advice.Step{Finding: "broker 4 is down", Fix: "copy its replicas"}, works: takesWrites, cause: func(p *patient) {
 		p.createTopic("1:2:4")

@@ -170,8 +170,21 @@ func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bo
 	case g.IsStreams() && restarts.Kind != notice.GroupEmptied: // its own topics keep the timestamps of old input
 		f.Severity = Advice
 		f.Why += "; Kafka Streams commits only every commit.interval.ms (30 s), and not while it restores its state"
+	case g.CanMoveWhileRunning() && (isRestarting || f.Severity == Risk):
+		f.Cures = append(f.Cures, c.suggestSkip(g, s))
 	}
 	return f, true
+}
+
+// suggestSkip names the offset, so that the command does nothing if the group has moved on by then.
+func (c *Cluster) suggestSkip(g Group, s stall) Cure {
+	next := c.next(g.Status, s.Partition)
+	flags := fmt.Sprintf("--topic=%s:%d --offset=%d", s.Topic, s.Partition.Partition, next)
+	return Cure{
+		What:    "if a record is the cause, skip it; if the log names a later one, use its partition and offset",
+		Cost:    "the group does not process it, unless you send its copy back",
+		Command: c.formatForGroup("group skip "+flags, g), LosesData: true,
+	}
 }
 
 // obstacle returns the fault of the cluster that keeps a member from reading or committing, if there is one.

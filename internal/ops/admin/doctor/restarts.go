@@ -7,8 +7,7 @@ import (
 	"weir/internal/ops/admin/group"
 )
 
-const restartsFix = "check the members' logs for a record that makes them crash; " +
-	"to give that record up, stop them and run weir group seek with --shift 1 for its partition"
+const restartsFix = "check the members' logs for a record that makes them crash"
 
 // findRestarts returns the notice which shows that a group's members keep coming and going. It is younger than
 // farBehind, so an overdue record has waited through the last restart.

@@ -21,6 +21,18 @@ func ReadIdle(ctx context.Context, c *client.Client, l Listed, timeout time.Dura
 	return s, nil
 }
 
+// CanMoveWhileRunning reports whether the group's offsets are all of its state, so that its members need not stop.
+func (s *Status) CanMoveWhileRunning() bool { return s.Kind() != ShareKind && !s.IsStreams() }
+
+// readMovable is ReadIdle, but accepts the members of a group that can be moved while it runs.
+func readMovable(ctx context.Context, c *client.Client, l Listed, timeout time.Duration) (*Status, error) {
+	s := Survey(ctx, c, []Listed{l}, timeout)[l.ID]
+	if s.CanMoveWhileRunning() {
+		return s, cmp.Or(s.MembersErr, s.OffsetsErr)
+	}
+	return s, s.checkIdle()
+}
+
 func (s *Status) checkIdle() error {
 	if err := cmp.Or(s.MembersErr, s.OffsetsErr); err != nil {
 		return err

@@ -117,13 +117,33 @@ func commitsOf(g kmsg.OffsetFetchResponseGroup) (map[client.Partition]Commit, er
 
 // Store commits offsets for a group that has no members.
 func Store(ctx context.Context, c *client.Client, group string, offsets Offsets) error {
+	return StoreCommits(ctx, c, group, offsets.asCommits())
+}
+
+func (o Offsets) asCommits() map[client.Partition]Commit {
+	commits := map[client.Partition]Commit{}
+	for p, offset := range o {
+		commits[p] = Commit{Offset: offset, LeaderEpoch: -1}
+	}
+	return commits
+}
+
+// StoreCommits is Store for offsets with metadata.
+func StoreCommits(ctx context.Context, c *client.Client, group string, offsets map[client.Partition]Commit) error {
+	return commitAs(ctx, c, group, "", offsets)
+}
+
+func commitAs(ctx context.Context, c *client.Client, group, member string, offsets map[client.Partition]Commit) error {
 	if len(offsets) == 0 {
 		return nil
 	}
 	commits := map[string][]kmsg.OffsetCommitRequestTopicPartition{}
 	results := map[client.Partition]error{}
-	for p, offset := range offsets {
-		commits[p.Topic] = append(commits[p.Topic], kmsg.OffsetCommitRequestTopicPartition{Partition: p.Partition, Offset: offset, Timestamp: -1, LeaderEpoch: -1})
+	for p, commit := range offsets {
+		commits[p.Topic] = append(commits[p.Topic], kmsg.OffsetCommitRequestTopicPartition{
+			Partition: p.Partition, Offset: commit.Offset, Timestamp: -1, LeaderEpoch: commit.LeaderEpoch,
+			Metadata: &commit.Metadata,
+		})
 		results[p] = kerr.UnknownTopicOrPartition // unless the response has it
 	}
 	described, err := c.Metadata(ctx, "alterConsumerGroupOffsets", slices.Collect(maps.Keys(commits))...)
@@ -131,7 +151,7 @@ func Store(ctx context.Context, c *client.Client, group string, offsets Offsets)
 		return err
 	}
 	req, names := kmsg.NewPtrOffsetCommitRequest(), map[[16]byte]string{} // newer versions have only the topics' ids
-	req.Group = group
+	req.Group, req.MemberID = group, member
 	for _, t := range described.Topics {
 		if t.ErrorCode == 0 {
 			names[t.TopicID] = *t.Topic

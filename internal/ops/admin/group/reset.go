@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/common/base/meaning"
 	"weir/internal/ops/admin"
 	"weir/internal/ops/admin/client"
 	"weir/internal/ops/cli"
@@ -22,19 +23,24 @@ type Move struct {
 	Offset *int64
 	Shift  *int64
 	Topics []string // "orders" or "orders:0,2"; none for all that the group reads
+	// IsStuck is for a group whose members may keep restarting. Its move is refused if the offsets change after the
+	// preview, whether or not it has members by then.
+	IsStuck bool
 }
 
 // MaxShift keeps the sum of an offset and a shift from overflowing.
 const MaxShift = 1 << 61
 
-// Reset is new offsets for a group without members.
+// Reset is new offsets for a group.
 type Reset struct {
 	admin.Preview
 	Listed
 	Before, After Offsets   // -1 for none
 	Time          time.Time // that the group moves to, or zero
 	Distance
+	IsRunning bool // its members will be removed, so that they join again and read the new offsets
 
+	isStuck bool
 	timeout time.Duration
 }
 
@@ -60,11 +66,16 @@ func PlanReset(ctx context.Context, c *client.Client, l Listed, m Move, timeout 
 	if !l.Consumes() {
 		return nil, admin.Refusef("group %s does not read topics: its protocol is %s", l.ID, l.Protocol)
 	}
-	g, err := ReadIdle(ctx, c, l, timeout)
+	g, err := readMovable(ctx, c, l, timeout)
 	if err != nil {
 		return nil, err
 	}
-	plan := &Reset{Listed: l, timeout: timeout}
+	plan := &Reset{Listed: l, IsRunning: len(g.Members) > 0, isStuck: m.IsStuck, timeout: timeout}
+	if plan.IsRunning {
+		plan.Warnf(admin.RiskGroupInUse, "The group is running, with %s. Each loses its partitions and joins again, "+
+			"as after a session timeout. A commit at that moment fails, and in partitions that are not moved, "+
+			"the records since the last commit are read again.", cli.Count(len(g.Members), "member"))
+	}
 	if plan.Before, err = m.findScope(ctx, c, g); err != nil {
 		return nil, err
 	}
@@ -243,19 +254,31 @@ func (plan *Reset) CheckRights(ctx context.Context, c *client.Client) error {
 	}
 }
 
-// Run stores exactly the previewed offsets, provided that the group is still idle and has the old ones.
+// Run stores exactly the previewed offsets. A group that had no members must still have none, and its old offsets.
 func (plan *Reset) Run(ctx context.Context, c *client.Client) error {
 	if err := plan.CheckRights(ctx, c); err != nil {
 		return err
 	}
-	g, err := ReadIdle(ctx, c, plan.Listed, plan.timeout)
+	g, err := readMovable(ctx, c, plan.Listed, plan.timeout)
 	if err != nil {
 		return err
 	}
+	removesMembers := plan.IsRunning || plan.isStuck && g.CanMoveWhileRunning()
+	if !removesMembers && len(g.Members) > 0 {
+		return admin.Refusef("the group has members now, which it had not in the preview, so nothing was reset")
+	}
 	for _, p := range Sorted(plan.Before) {
-		if g.Offset(p) != plan.Before[p] {
+		if g.Offset(p) != plan.Before[p] && (plan.isStuck || !plan.IsRunning) {
 			return admin.Refusef("the offset of %s has changed since the preview, so nothing was reset", p)
 		}
 	}
-	return g.Store(ctx, c, plan.After)
+	if !removesMembers {
+		return g.Store(ctx, c, plan.After)
+	}
+	err = commitAs(ctx, c, plan.ID, meaning.SeekMember, plan.After.asCommits())
+	if errors.Is(err, kerr.UnknownMemberID) {
+		return admin.Refusef("nothing was reset: the group's coordinator is Apache Kafka or a Weir before 0.10, " +
+			"which cannot move a group that has members; stop them first")
+	}
+	return err
 }

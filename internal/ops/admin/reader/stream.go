@@ -99,6 +99,16 @@ func (s *Stream) Add(p client.Partition, offset int64) {
 	}
 }
 
+// AddSpan adds a partition whose first offset and end are already known.
+func (s *Stream) AddSpan(p client.Partition, next, end int64) {
+	for _, src := range s.sources {
+		if src.Topic.Name == p.Topic {
+			span := Span{Partition: p.Partition, Next: next, End: end, Bulk: true, rd: &src.Reader}
+			src.parts = append(src.parts, &part{Span: span, name: p, located: true})
+		}
+	}
+}
+
 // Remove removes a partition, if the stream has it.
 func (s *Stream) Remove(name client.Partition) {
 	for _, src := range s.sources {

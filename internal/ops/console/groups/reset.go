@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/ops/admin"
 	"weir/internal/ops/admin/client"
 	"weir/internal/ops/admin/group"
 	"weir/internal/ops/console/ui"
@@ -32,6 +34,10 @@ func planReset(r *web.Request) (*web.Change, error) {
 	}
 	if err := plan.CheckRights(r.Ctx, r.Client); err != nil {
 		return nil, err
+	}
+	if w.isCommitting {
+		plan.Warnf(admin.RiskGroupInUse, "A consumer that is no member is committing offsets for this group. "+
+			"It will not notice the reset, and its next commit overwrites it. Stop it first.")
 	}
 	change := &web.Change{
 		Title: "Reset the offsets of group " + w.ID, Action: "Reset offsets", Confirm: confirmation(w.ID),
@@ -60,6 +66,9 @@ func planReset(r *web.Request) (*web.Change, error) {
 
 // formatReset returns the command of the group's tool, whose flags name the form's choices.
 func formatReset(r *web.Request, move group.Move, plan *group.Reset) string {
+	if plan.IsRunning {
+		return formatSeek(r, move, plan)
+	}
 	args, flag := append([]string{"--reset-offsets"}, web.Flag("--group", plan.ID)...), "--topic"
 	if plan.Kind() == group.StreamsKind {
 		flag = "--input-topic"
@@ -74,6 +83,25 @@ func formatReset(r *web.Request, move group.Move, plan *group.Reset) string {
 		args = append(args, plan.Time.UTC().Format("2006-01-02T15:04:05.000"))
 	}
 	return r.Command(tool(plan.Listed), append(args, "--execute")...)
+}
+
+// formatSeek returns the command for a running group, which Kafka's tool would refuse.
+func formatSeek(r *web.Request, move group.Move, plan *group.Reset) string {
+	var args []string
+	for _, t := range move.Topics {
+		args = append(args, "--topic="+t)
+	}
+	switch {
+	case move.Offset != nil:
+		args = append(args, "--offset="+ui.ID(*move.Offset), "--", plan.ID)
+	case move.Shift != nil:
+		args = append(args, "--shift="+ui.ID(*move.Shift), "--", plan.ID)
+	case !plan.Time.IsZero():
+		args = append(args, "--", plan.ID, plan.Time.UTC().Format(time.RFC3339Nano))
+	default:
+		args = append(args, "--", plan.ID, move.To)
+	}
+	return r.Command("group seek", args...)
 }
 
 func renderOffsets(c *group.Reset) g.Node {

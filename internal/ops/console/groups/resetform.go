@@ -52,11 +52,12 @@ func resetForm(r *web.Request) (web.Page, error) {
 		return h.Div(h.Class("reset-"+target),
 			ui.Input(ui.Field{Label: label, Name: name, Value: r.Value(name), Placeholder: placeholder, Hint: hint}))
 	}
+	mustStop := len(w.Members) > 0 && !w.CanMoveWhileRunning()
 	example := time.Now().UTC().Add(-time.Hour).Format(time.DateTime)
 	page.Body = g.Group{
 		ui.PageHeader(ui.Header{Title: page.Title, Crumbs: []ui.Link{{Label: "Groups", URL: listPath}, {Label: id, URL: link(groupPath, id)}}}),
-		g.If(len(w.Members) > 0 && !r.Form.Has("to"), ui.Notice(ui.Warn, "The group has "+ui.Count(len(w.Members), "member"),
-			g.Text("Stop them first: offsets can be reset only while the group is empty."))),
+		g.If(mustStop && !r.Form.Has("to"), ui.Notice(ui.Warn, "The group has "+ui.Count(len(w.Members), "member"),
+			g.Text("Stop them first: a group of this kind can be reset only while it is empty."))),
 		ui.Card("", ui.Form("post", link(resetPath, id),
 			ui.Radios(ui.Field{Label: "Move to", Name: "to", Value: cmp.Or(r.Value("to"), "to-earliest")}, targets(w.Listed)...),
 			field("to-datetime", "Time", "time", example, "In UTC, unless a zone such as +02:00 follows; or an age such as 15m or 7d."),

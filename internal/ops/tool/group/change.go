@@ -11,7 +11,7 @@ import (
 // Move says where a group goes.
 type Move = group.Move
 
-// Seek previews new offsets for a group without members, and stores exactly those.
+// Seek previews new offsets for a group, and stores exactly those.
 func Seek(ctx context.Context, s *short.Session, id string, m Move) error {
 	listed, err := find(ctx, s.Client, id)
 	if err != nil {

@@ -78,8 +78,13 @@ func TestEveryKindOfConsumer(t *testing.T) {
 	} {
 		member := c.NewClient(append(options, kgo.ConsumeTopics("t"))...)
 		c.Await(plain, describe(kind), 0, `\(`+kind+`\): Stable, 1 member.* t 1 `)
-		c.Expect(yes, seek(kind, Move{To: "start"}), 1, `has members`)
 		c.Expect(yes, remove(kind), 1, `has members`)
+		if kind == "share" {
+			c.Expect(yes, seek(kind, Move{To: "start"}), 1, `has members`)
+		} else {
+			c.Expect(plain, seek(kind, Move{To: "start"}), 1, `running, with 1 member.*Nothing was changed`)
+			c.Expect(yes, seek(kind, Move{To: "start"}), 0, `Moved`)
+		}
 		member.Close()
 		c.Await(yes, seek(kind, Move{Offset: new(int64(2)), Topics: []string{"t"}}), 0, `Moved`)
 		c.Await(plain, describe(kind), 0, `lag 4 .* t 0 2 5 3 t 1 2 3 1`)

@@ -92,7 +92,7 @@ func listGroupRows() []row {
 			reset("latest", "t", "t:7"),
 		row{name: "no topic", cluster: one, prepare: fill(1, 0, 0), want: refuses, says: []string{"no topic .u"}}.
 			reset("latest", "t", "u"),
-		row{name: "members", cluster: one, prepare: joinGroup, want: refuses, says: []string{"has members"}}.
+		row{name: "members", cluster: one, prepare: joinGroup, want: asks, says: []string{"is running"}}.
 			reset("latest", "t", ""),
 		row{
 			name: "rights on one topic", cluster: append(allowByDefault(), withTopic("t", 1)[0], withTopic("u", 1)[0]),
