@@ -316,7 +316,8 @@ func TestBatchesAreLarge(t *testing.T) {
 func TestTombstoneSaysWhenItErasesNothing(t *testing.T) {
 	f := start(t, weirtest.Topic("events", 1), weirtest.Topic("table", 1, "cleanup.policy=compact"))
 	f.expect(Options{Topic: "events", Key: user(1), Tombstone: true}, "", 0, "erases nothing")
-	for _, o := range []Options{{Topic: "table", Key: user(1), Tombstone: true}, {Topic: "events", Value: []byte("v")}} {
+	compacted := Options{Topic: "table", Key: user(1), Tombstone: true}
+	for _, o := range []Options{compacted, {Topic: "events", Value: []byte("v")}} {
 		if stderr := f.expect(o, "", 0, "Wrote 1"); strings.Contains(stderr, "erases") {
 			t.Errorf("%s: %s", o.Topic, stderr)
 		}
