@@ -89,8 +89,8 @@ test-process test-sweeps: export WEIR_INTEROP :=
 
 # By itself, as in CI, this target leaves out the slow tests. The longest packages begin first.
 SHORT := -short
-NODE_TESTS := ./test/process/cluster ./test/process/samples ./test/process/... ./test/kafka/... ./test/harness/testnode \
-	./test/long/... ./test/root/packaging ./test/root/compare ./bench
+NODE_TESTS := ./test/process/cluster ./test/kafka/interop ./test/process/wire ./bench ./test/process/... \
+	./test/kafka/... ./test/harness/testnode ./test/long/... ./test/root/packaging ./test/root/compare
 test-nodes: test-server
 	$(TEST) $(SHORT) -timeout 40m -p 3 -parallel 6 $(NODE_TESTS)
 
