@@ -7,7 +7,6 @@ import (
 	"weir/internal/common/base/meaning"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/replication"
-	"weir/internal/node/replication/mirrored"
 	"weir/internal/node/replication/partition"
 	"weir/internal/node/storage/checkpoint"
 )
@@ -57,7 +56,7 @@ func hasGrown(img *image.Image, r *partition.Replica) bool {
 
 // hasLateTransaction avoids the log's lock where it can, because an append holds that while its disk hangs.
 func hasLateTransaction(replicas *replication.Manager, r *partition.Replica, nowMs int64) bool {
-	if r.Log().FirstUnstable() < 0 || !mirrored.Of(r).Topic().Writable() { // a mirror's source ends its transactions
+	if r.Log().FirstUnstable() < 0 || r.IsCopy() { // a mirror's source ends its transactions
 		return false
 	}
 	name := checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}
