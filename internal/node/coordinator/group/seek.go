@@ -90,7 +90,9 @@ func (c *Core) removeConsumers(s Step, id string, r *Result) *kerr.Error {
 func markSeek(old *Offset, next int64) string {
 	var from int64
 	if old != nil {
-		from, _ = old.readSeek() // A seek may be repeated, or follow another before any commit.
+		// A seek may be repeated, or follow another before any commit. Consumers may then be at either offset.
+		before, _ := old.readSeek()
+		from = min(before, old.Offset)
 	}
 	return fmt.Sprintf("%s%d-%d", meaning.SeekPrefix, from, next)
 }

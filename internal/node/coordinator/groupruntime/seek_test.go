@@ -75,6 +75,9 @@ func TestSeekOfARunningGroup(t *testing.T) {
 				r.commitAs(rejoined, 120, nil, 120) // The application may go back once it has committed.
 
 				r.commitAs(seeker, 20, nil, 20)
+				r.commitAs(seeker, 60, nil, 60)
+				r.commitAs(join(r), 25, nil, 60)
+				r.commitAs(seeker, 20, nil, 20)
 				r.commitAs(join(r), 10, nil, 10)
 				r.commitAs(seeker, 50, nil, 50)
 				r.commitAs(join(r), 5, nil, 5) // This is below the skipped range, so it is no late commit.

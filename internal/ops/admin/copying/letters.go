@@ -1,7 +1,9 @@
 package copying
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -28,7 +30,15 @@ type origin struct {
 	offset    int64
 }
 
-func readOrigin(r *kgo.Record) (origin, error) {
+// leftOut is why a record can never be sent back. It stays in its queue, and does not hold up the records after it.
+type leftOut string
+
+func (l leftOut) Error() string { return string(l) }
+
+// errRepeat marks a further dead letter of the same original, which a failover or a repeated skip has written.
+var errRepeat = errors.New("it repeats an earlier dead letter")
+
+func readOrigin(r *kgo.Record) (_ origin, isLetter bool) {
 	values := map[string]string{}
 	for _, h := range r.Headers {
 		if name, isOurs := strings.CutPrefix(h.Key, letterPrefix); isOurs {
@@ -37,86 +47,109 @@ func readOrigin(r *kgo.Record) (origin, error) {
 	}
 	partition, partitionErr := strconv.ParseUint(values["partition"], 10, 31)
 	offset, offsetErr := strconv.ParseUint(values["offset"], 10, 62)
-	if values["topic"] == "" || partitionErr != nil || offsetErr != nil {
-		return origin{}, fmt.Errorf("it is no dead letter: the header %stopic, .partition or .offset is missing "+
-			"or wrong", letterPrefix)
-	}
-	return origin{values["topic"], int32(partition), int64(offset)}, nil
+	isLetter = values["topic"] != "" && partitionErr == nil && offsetErr == nil
+	return origin{values["topic"], int32(partition), int64(offset)}, isLetter
 }
 
 // planReturn reads the whole range to see where its records will go. Anybody who may write to a queue can name any
 // topic in a header, so the user consents to the list, and the copy writes to no other topic.
 func (plan *Plan) planReturn(ctx context.Context) error {
 	counts := map[string]int64{}
+	var others int64
 	_, err := plan.visitSelected(ctx, func(r *kgo.Record) error {
-		from, err := readOrigin(r)
-		counts[from.topic]++
-		return err
+		if from, isLetter := readOrigin(r); isLetter {
+			counts[from.topic]++
+		} else {
+			others++
+		}
+		return nil
 	}, func(ranges) error { return nil })
 	if err != nil {
 		return err
 	}
+	if others > 0 {
+		plan.Warnf(admin.RiskLosesRecords, "The copy leaves out %s without the headers of a dead letter.",
+			cli.Count(others, "record"))
+	}
 	var topics []admin.Topic
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		t, err := admin.DescribeTopic(ctx, plan.Target, name)
-		if err != nil {
-			return fmt.Errorf("%s cannot go back to %.300q: %w", cli.Count(counts[name], "record"), name, err)
+		records := cli.Count(counts[name], "record")
+		switch t, err := admin.DescribeTopic(ctx, plan.Target, name); {
+		case errors.Is(err, admin.ErrNoTopic):
+			plan.Warnf(admin.RiskLosesRecords, "The copy leaves out %s of %.300q, which is gone.", records, name)
+		case err != nil:
+			return fmt.Errorf("%s cannot go back to %.300q: %w", records, name, err)
+		default:
+			topics = append(topics, t)
+			plan.Warnf(admin.RiskRepeatsRecords, "Every group that reads %s gets up to %s again.", name, records)
 		}
-		topics = append(topics, t)
-		plan.Warnf(admin.RiskRepeatsRecords, "Every group that reads %s gets %s again.",
-			name, cli.Count(counts[name], "record"))
+	}
+	if len(plan.stored) == 0 {
+		plan.Notef("This includes any records that a copy with other flags has already sent back.")
+	}
+	plan.router = plan.newReturnRouter()
+	if len(topics) == 0 {
+		return nil
 	}
 	plan.targets, err = readTargets(ctx, plan.Target, topics...)
-	if err != nil {
-		return err
-	}
 	for _, t := range topics {
 		plan.warnOfCompaction(t.Name)
 	}
-	plan.router = plan.routeBack
-	return nil
+	return err
 }
 
-// routeBack turns a dead letter into its original.
-func (plan *Plan) routeBack(ctx context.Context, r *kgo.Record) error {
-	from, err := readOrigin(r)
-	if err != nil {
-		return err
+// newReturnRouter returns a router that turns dead letters into their originals.
+func (plan *Plan) newReturnRouter() router {
+	// The content is part of the key, because a topic that was created again uses the same offsets for other records.
+	type letter struct {
+		origin
+		value [sha256.Size]byte
 	}
-	t, isPlanned := plan.targets[from.topic]
-	if !isPlanned || int(from.partition) >= len(t.Partitions) {
-		return fmt.Errorf("it came from partition %d of %.300q, which is unknown", from.partition, from.topic)
-	}
-	r.Topic, r.Partition = from.topic, from.partition
-	r.Headers = slices.DeleteFunc(r.Headers, isLetterHeader)
-	if r.Key != nil || r.Value != nil || len(r.Headers) > 0 {
+	returned := map[letter]bool{}
+	return func(ctx context.Context, r *kgo.Record) error {
+		from, isLetter := readOrigin(r)
+		t, isPlanned := plan.targets[from.topic]
+		switch {
+		case !isLetter:
+			return leftOut("it is no dead letter")
+		case !isPlanned || int(from.partition) >= len(t.Partitions):
+			return leftOut(fmt.Sprintf("its origin, partition %d of %.300q, is gone", from.partition, from.topic))
+		}
+		r.Topic, r.Partition = from.topic, from.partition
+		r.Headers = slices.DeleteFunc(r.Headers, isLetterHeader)
+		if r.Key == nil && r.Value == nil && len(r.Headers) == 0 {
+			if err := fillLetter(ctx, plan.newReader(t.Topic), r, from); err != nil {
+				return err
+			}
+		}
+		key := letter{from, sha256.Sum256(r.Value)}
+		if returned[key] {
+			return errRepeat
+		}
+		returned[key] = true
 		return nil
 	}
-	// By default a dead letter has only its headers. Writing that would put an empty record into the topic.
-	original, err := readRecord(ctx, plan.newReader(t.Topic), from.partition, from.offset)
-	if err != nil {
-		return fmt.Errorf("it has no content, and its original at offset %d of %s-%d cannot be read: %w",
-			from.offset, from.topic, from.partition, err)
-	}
-	r.Key, r.Value, r.Headers = original.Key, original.Value, original.Headers
-	return nil
 }
 
-// readRecord returns the record at one offset.
-func readRecord(ctx context.Context, rd *reader.Reader, partition int32, offset int64) (*kgo.Record, error) {
-	var found *kgo.Record
-	s := &reader.Span{Partition: partition, Next: offset, End: offset + 1}
+// fillLetter gives a dead letter the content of its original. By default, a share group's have only their headers.
+func fillLetter(ctx context.Context, rd *reader.Reader, letter *kgo.Record, from origin) error {
+	place := fmt.Sprintf("offset %d of %s-%d", from.offset, from.topic, from.partition)
+	partitions := rd.Topic.Partitions[from.partition : from.partition+1]
+	end := rd.Offsets(ctx, partitions, admin.LastStable)[from.partition]
+	s := &reader.Span{Partition: from.partition, Next: from.offset, End: min(from.offset+1, end.At), Err: end.Err}
+	var original *kgo.Record
 	err := rd.ReadAll(ctx, []*reader.Span{s}, func(_ *reader.Span, r *reader.Record) bool {
-		found = r.Clone()
+		original = r.Clone()
 		return true
 	})
 	switch {
-	case err != nil:
-		return nil, err
-	case s.Err != nil:
-		return nil, s.Err
-	case found == nil:
-		return nil, errors.New("it has been deleted")
+	case err != nil || s.Err != nil:
+		return fmt.Errorf("it has no content, and its original at %s cannot be read: %w", place, cmp.Or(err, s.Err))
+	case original == nil:
+		return leftOut("it has no content, and its original at " + place + " is gone")
+	case original.Timestamp.After(letter.Timestamp):
+		return leftOut("it has no content, and the record at " + place + " is too new to be its original")
 	}
-	return found, nil
+	letter.Key, letter.Value, letter.Headers = original.Key, original.Value, original.Headers
+	return nil
 }

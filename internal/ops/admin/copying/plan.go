@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -160,11 +161,13 @@ func (plan *Plan) planTarget(ctx context.Context) (err error) {
 		}
 		isEmpty = isEmpty && e.Low == e.High
 	}
-	if plan.isWithinTopic() && !plan.IsResumed {
-		plan.Warnf(admin.RiskRepeatsRecords, "Every group that reads %s gets these records again.", plan.To.Name)
-	}
 	if !isEmpty && len(plan.stored) == 0 {
+		plan.Warnf(admin.RiskRepeatsRecords, "%s has records already. The copies are added to them, even if some "+
+			"are there from an earlier copy, and every group that reads the topic gets them.", plan.To.Name)
 		plan.warnOfCompaction(plan.To.Name)
+	}
+	if plan.targets[plan.To.Name].setsTimestamps {
+		plan.Notef("%s has message.timestamp.type=LogAppendTime, so the copies get new timestamps.", plan.To.Name)
 	}
 	return plan.chooseRouter(isEmpty)
 }
@@ -179,28 +182,33 @@ func (plan *Plan) warnOfCompaction(name string) {
 // target is a topic that is written.
 type target struct {
 	admin.Topic
-	batchBytes  int32
-	isCompacted bool
+	batchBytes     int32
+	isCompacted    bool
+	setsTimestamps bool
+	retention      time.Duration // negative for ever, and 0 if it is unknown
 }
 
 // readTargets reads the settings of the topics that are written. Without the right to do so, it assumes Kafka's.
 func readTargets(ctx context.Context, c *client.Client, topics ...admin.Topic) (map[string]target, error) {
-	const limitKey, policyKey, codecKey = "max.message.bytes", "cleanup.policy", "compression.type"
 	for _, t := range topics {
 		if t.IsSystem() {
 			return nil, admin.Refusef("%s holds the state of the cluster, so no records are copied to it", t.Name)
 		}
 	}
-	configs, err := c.TopicConfigs(ctx, client.AnyNode, admin.TopicNames(topics), limitKey, policyKey, codecKey)
+	configs, err := c.TopicConfigs(ctx, client.AnyNode, admin.TopicNames(topics),
+		"max.message.bytes", "compression.type", "cleanup.policy", "message.timestamp.type", "retention.ms")
 	if err != nil && !client.IsUnauthorized(err) {
 		return nil, err
 	}
 	targets := map[string]target{}
 	for _, t := range topics {
 		values := configs[t.Name]
+		retentionMs, _ := strconv.ParseInt(values["retention.ms"], 10, 40) // This stops at a limit of 17 years.
 		targets[t.Name] = target{
-			Topic: t, batchBytes: chooseBatchBytes(values[limitKey], values[codecKey]),
-			isCompacted: strings.Contains(values[policyKey], "compact"),
+			Topic: t, batchBytes: chooseBatchBytes(values["max.message.bytes"], values["compression.type"]),
+			isCompacted:    strings.Contains(values["cleanup.policy"], "compact"),
+			setsTimestamps: values["message.timestamp.type"] == "LogAppendTime",
+			retention:      time.Duration(retentionMs) * time.Millisecond,
 		}
 	}
 	return targets, nil

@@ -25,8 +25,8 @@ const retryInterval = 20 * time.Millisecond
 
 // span is the offsets of one partition that are left to copy.
 type span struct {
-	next, end      int64
-	keepsPartition bool
+	next, end int64
+	placement string // keptPartitions, the name of a hash, or "" for the hash that the target shows
 }
 
 // ranges has a span for each of the source's partitions that is copied.
@@ -41,9 +41,9 @@ func (r ranges) count() (offsets int64) {
 
 // storedSpan is the metadata of a committed offset.
 type storedSpan struct {
-	Task           string `json:"copy"`
-	End            int64  `json:"end"`
-	KeepsPartition bool   `json:"keepsPartition,omitzero"`
+	Task      string `json:"copy"`
+	End       int64  `json:"end"`
+	Placement string `json:"placement,omitzero"`
 }
 
 // identify returns a text that differs between copies with other topics or another selection.
@@ -70,7 +70,7 @@ func (plan *Plan) loadProgress(ctx context.Context) (ranges, error) {
 			return nil, admin.Refusef("group %s has the offsets of an application or of another copy; "+
 				"choose another name", plan.Name)
 		}
-		stored[p.Partition] = span{next: commit.Offset, end: s.End, keepsPartition: s.KeepsPartition}
+		stored[p.Partition] = span{next: commit.Offset, end: s.End, placement: s.Placement}
 	}
 	return stored, nil
 }
@@ -91,11 +91,21 @@ func (plan *Plan) reloadProgress(ctx context.Context) error {
 	return nil
 }
 
+// checkAlone fails if the group's offsets are not those that this run has stored. Between clusters, no transaction
+// fences a second run.
+func (plan *Plan) checkAlone(ctx context.Context, stored ranges) error {
+	now, err := plan.loadProgress(ctx)
+	if err == nil && !maps.EqualFunc(now, stored, func(a, b span) bool { return a.next == b.next }) {
+		return errors.New("another run of this copy has taken over, or its group was changed")
+	}
+	return err
+}
+
 // listCommits returns the offsets that record the progress of some ranges.
 func (plan *Plan) listCommits(r ranges) (map[client.Partition]group.Commit, error) {
 	commits := map[client.Partition]group.Commit{}
 	for id, s := range r {
-		metadata, err := json.Marshal(storedSpan{Task: plan.task, End: s.end, KeepsPartition: s.keepsPartition})
+		metadata, err := json.Marshal(storedSpan{Task: plan.task, End: s.end, Placement: s.placement})
 		if err != nil {
 			return nil, err
 		}
@@ -142,6 +152,9 @@ func (plan *Plan) addProgress(ctx context.Context, producer *client.Client, r ra
 	}
 	return poll.Until(ctx, retryInterval, func() (bool, error) {
 		err := sendOffsets(ctx, producer, add, commit)
+		if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return true, fmt.Errorf("topic %s was deleted", plan.From.Name)
+		}
 		if kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions) {
 			return false, nil
 		}

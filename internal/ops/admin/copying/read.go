@@ -32,6 +32,13 @@ type chunk struct {
 	after ranges
 }
 
+// Omissions counts the records that a run has read, and has not copied although they may have been wanted.
+type Omissions struct {
+	Undecoded int64 // the filter could not decode them, and did not select them
+	LeftOut   int64 // they cannot be sent back
+	Repeats   int64 // an earlier dead letter had the same original
+}
+
 // visitSelected calls visit for each record of the ranges that the filter selects, and passed after each round of
 // fetches. It returns the number of records that the filter could not decode.
 func (plan *Plan) visitSelected(
@@ -92,7 +99,8 @@ func describeFailure(topic string, partition int32, offset int64, err error) err
 }
 
 // readChunks sends the copies to the writer, in the order of each source partition.
-func (plan *Plan) readChunks(ctx context.Context, out chan<- chunk) (undecoded int64, _ error) {
+func (plan *Plan) readChunks(ctx context.Context, out chan<- chunk) (omitted Omissions, err error) {
+	const mostNamed = 20
 	var items []item
 	var size int
 	send := func(after ranges) error {
@@ -104,9 +112,21 @@ func (plan *Plan) readChunks(ctx context.Context, out chan<- chunk) (undecoded i
 			return ctx.Err()
 		}
 	}
-	undecoded, err := plan.visitSelected(ctx, func(r *kgo.Record) error {
+	omitted.Undecoded, err = plan.visitSelected(ctx, func(r *kgo.Record) error {
 		it := item{r, r.Partition, r.Offset}
-		if err := plan.router(ctx, r); err != nil {
+		err := plan.router(ctx, r)
+		if _, isLeftOut := errors.AsType[leftOut](err); isLeftOut {
+			omitted.LeftOut++
+			if omitted.LeftOut <= mostNamed {
+				plan.Notify("left out %v", describeFailure(plan.From.Name, it.partition, it.offset, err))
+			}
+			return nil
+		}
+		if errors.Is(err, errRepeat) {
+			omitted.Repeats++
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 		items = append(items, it)
@@ -119,5 +139,5 @@ func (plan *Plan) readChunks(ctx context.Context, out chan<- chunk) (undecoded i
 	if len(items) > 0 { // The records before one that has failed are still copied.
 		err = cmp.Or(err, send(nil))
 	}
-	return undecoded, err
+	return omitted, err
 }

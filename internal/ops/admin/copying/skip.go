@@ -66,7 +66,9 @@ func PlanSkip(ctx context.Context, c *client.Client, o SkipOptions) (*Skip, erro
 	if plan.reset.Before[p] != g.Offset(p) {
 		return nil, admin.Refusef("the group is not stuck: it has just moved on to offset %d", plan.reset.Before[p])
 	}
-	plan.Merge(plan.reset.Preview)
+	// The reset counts offsets, of which aborted transactions can have thousands.
+	countsOffsets := func(r admin.Risk) bool { return r.Kind == admin.RiskSkipsRecords }
+	plan.Notes, plan.Risks = plan.reset.Notes, slices.DeleteFunc(plan.reset.Risks, countsOffsets)
 	if o.Group.Kind() == group.ShareKind {
 		plan.Warnf(admin.RiskRepeatsRecords, "Later records that the group has already accepted are delivered again.")
 	}
@@ -153,10 +155,13 @@ func (plan *Skip) planKeeper(ctx context.Context, c *client.Client) error {
 		if err == nil && plan.keeper.isCompacted {
 			return admin.Refusef("%s is compacted, so it would not keep every copy", name)
 		}
+		if kept := plan.keeper.retention; kept > 0 && kept < 24*time.Hour {
+			plan.Warnf(admin.RiskKeepsLittle, "%s deletes the copies after %v.", name, kept)
+		}
 		return err
 	}
 	if !errors.Is(err, admin.ErrNoTopic) {
-		return fmt.Errorf("the topic for the copies, %s: %w", name, err)
+		return fmt.Errorf("the topic for the copies, %s, cannot be used, and --keep-in names another: %w", name, err)
 	}
 	limit := usualLimit
 	for _, r := range plan.Records {
@@ -170,7 +175,8 @@ func (plan *Skip) planKeeper(ctx context.Context, c *client.Client) error {
 	plan.keeper = target{batchBytes: int32(limit)}
 	plan.creation, err = topic.PlanCreation(ctx, c, request)
 	if err != nil {
-		return fmt.Errorf("the topic for the copies, %s, cannot be created: %w", name, err)
+		return fmt.Errorf("the topic for the copies, %s, cannot be created, and --keep-in names another: %w",
+			name, err)
 	}
 	plan.Notef("The topic %s is created, and keeps the copies until somebody deletes them.", name)
 	return nil

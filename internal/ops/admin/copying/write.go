@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/common/base/clock"
+	"weir/internal/common/base/poll"
 	"weir/internal/common/protocol/batch"
 	"weir/internal/ops/admin/client"
 )
@@ -36,7 +37,7 @@ const (
 type Progress struct {
 	Records   int64
 	Left      int64 // offsets
-	Undecoded int64 // records that the filter could not decode, and did not select; only in the result
+	Omissions       // only in the result
 }
 
 // Run copies the records, and calls show after each round. It also returns its progress with an error.
@@ -50,11 +51,11 @@ func (plan *Plan) Run(ctx context.Context, show func(Progress)) (Progress, error
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()
 	chunks := make(chan chunk, 4)
-	var undecoded int64
+	var omitted Omissions
 	var readErr error
 	go func() {
 		defer close(chunks)
-		undecoded, readErr = plan.readChunks(reading, chunks)
+		omitted, readErr = plan.readChunks(reading, chunks)
 	}()
 	// After an interrupt, the open round gets a moment to end.
 	writing, cancel := client.WithGrace(ctx)
@@ -66,7 +67,7 @@ func (plan *Plan) Run(ctx context.Context, show func(Progress)) (Progress, error
 	stopReading()
 	for range chunks { // This waits for the reader to return.
 	}
-	w.progress.Undecoded = undecoded
+	w.progress.Omissions = omitted
 	return w.progress, explainFencing(cmp.Or(err, ctx.Err(), readErr))
 }
 
@@ -123,7 +124,13 @@ func (plan *Plan) openWriter(ctx context.Context, show func(Progress)) (*writer,
 func (plan *Plan) takeOver(ctx context.Context, producer *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	_, _, err := client.Library(producer).ProducerID(ctx)
+	err := poll.Until(ctx, retryInterval, func() (bool, error) {
+		_, _, err := client.Library(producer).ProducerID(ctx)
+		if kerr.IsRetriable(err) { // A new cluster first has to create the topic of its transactions.
+			return false, nil
+		}
+		return true, err
+	})
 	if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
 		return fmt.Errorf("a copy within one cluster needs WRITE on the transactional id %s: %w", plan.Name, err)
 	}
@@ -272,6 +279,9 @@ func (w *writer) commit(ctx context.Context) error {
 	maps.DeleteFunc(changed, func(id int32, s span) bool { return s == w.stored[id] })
 	switch {
 	case !w.plan.isWithinCluster():
+		if err := w.plan.checkAlone(ctx, w.stored); err != nil {
+			return err
+		}
 		return w.plan.storeProgress(ctx, changed)
 	case w.roundRecords > 0:
 		if err := w.plan.addProgress(ctx, w.producer, changed); err != nil {

@@ -75,6 +75,13 @@ func runPlan(ctx context.Context, s *short.Session, plan *copying.Plan) error {
 	if done.Undecoded > 0 {
 		s.Hint("the filter could not decode %s, and left them out", cli.Count(done.Undecoded, "record"))
 	}
+	if done.Repeats > 0 {
+		s.Hint("left out %s whose original had already gone back", cli.Count(done.Repeats, "dead letter"))
+	}
+	if done.LeftOut > 0 && err == nil {
+		records := cli.Count(done.LeftOut, "record")
+		err = cli.Failf("%s could not be sent back, and stayed in %s", records, plan.From.Name)
+	}
 	s.Reportf("Copied %s.", cli.Count(done.Records, "record"))
 	if err != nil && done.Left > 0 {
 		s.Hint("up to %s are left; the same command continues there", cli.Count(done.Left, "record"))

@@ -137,7 +137,14 @@ func TestKeysFollowTheTargetsProducers(t *testing.T) {
 		key := fmt.Appendf(nil, "own%d", n)
 		r.write(&kgo.Record{Topic: "wide", Partition: keyed.CRC32.Partition(key, 7), Key: key})
 	}
-	r.Expect(plain, copyTo("wide"), 0, `Copied 20 records`)
+	r.Expect(plain, copyTo("wide"), 1, `wide has records already.*Nothing was changed`)
+	r.Expect(yes, copyTo("wide"), 0, `Copied 20 records`)
+
+	hashed := func(h keyed.Hash) shorttest.Command { return copyTo("to", func(o *Options) { o.Hash = h }) }
+	r.Expect(plain, hashed(keyed.CRC32), 0, `Copied 20 records`)
+	r.fill(20, 21)
+	r.Expect(yes, hashed(keyed.Murmur2), 1, `began with another choice of partitions .crc32`)
+	r.Expect(plain, hashed(""), 0, `Copied 1 record`)
 	newest := map[string]time.Time{}
 	for _, record := range r.read("wide") {
 		key := string(record.Key)
@@ -160,7 +167,7 @@ func TestCopiesThatNeedConsentOrAreRefused(t *testing.T) {
 	r.Check(group.Store(t.Context(), r.Client, "billing", group.Offsets{{Topic: "from"}: 3}))
 	r.Expect(yes, copyTo("to", func(o *Options) { o.Name = "billing" }), 1, `offsets of an application`)
 
-	r.Expect(plain, copyTo("from"), 1, `gets these records again.*Nothing was changed`)
+	r.Expect(plain, copyTo("from"), 1, `from has records already.*Nothing was changed`)
 	r.Expect(yes, copyTo("from"), 0, `Copied 20 records`)
 	r.Expect(yes, copyTo("from"), 0, `nothing to copy`)
 
@@ -207,18 +214,21 @@ func TestInterruptedCopyResumesWithItsOwnEnd(t *testing.T) {
 
 func TestSecondRunReplacesTheFirst(t *testing.T) {
 	t.Parallel()
-	r := start(t)
-	var hasTakenOver bool
-	_, err := r.plan(r, 5).Run(t.Context(), func(p copying.Progress) {
-		if p.Records > 0 && !hasTakenOver {
-			hasTakenOver = true
-			r.Expect(plain, copyTo("to"), 0, `Resuming`)
+	source := start(t)
+	for _, target := range []rig{source, start(t)} {
+		var hasTakenOver bool
+		_, err := source.plan(target, 5).Run(t.Context(), func(p copying.Progress) {
+			if p.Records > 0 && !hasTakenOver {
+				hasTakenOver = true
+				_, err := source.plan(target, 0).Run(t.Context(), func(copying.Progress) {})
+				source.Check(err)
+			}
+		})
+		if err == nil || !strings.Contains(err.Error(), "another run") {
+			t.Errorf("the first run ended with %v", err)
 		}
-	})
-	if err == nil || !strings.Contains(err.Error(), "another run") {
-		t.Errorf("the first run ended with %v", err)
 	}
-	r.expectEqual(r.read("to"), r.read("from"))
+	source.expectEqual(source.read("to"), source.read("from"))
 }
 
 func newLetter(topic string, partition, offset int, value []byte) *kgo.Record {
@@ -239,7 +249,7 @@ func TestDeadLettersGoBack(t *testing.T) {
 		})
 	}
 	r.write(newLetter("from", 1, 3, nil), newLetter("to", 1, 0, []byte("content")))
-	r.Expect(plain, back(0), 1, `reads from gets 1 record again.*reads to gets 1 record again.*Nothing was changed`)
+	r.Expect(plain, back(0), 1, `from gets up to 1 record again.*to gets up to 1 record.*Nothing was changed`)
 	r.Expect(yes, back(0), 0, `Copied 2 records`)
 	r.Expect(yes, back(0), 0, `nothing to copy`)
 	if last := r.read("from")[20]; last.Partition != 1 || string(last.Value) != `{"n":7}` || len(last.Headers) != 2 {
@@ -249,16 +259,14 @@ func TestDeadLettersGoBack(t *testing.T) {
 		t.Errorf("the letter with content came back as %s", format([]*kgo.Record{only}))
 	}
 
-	for i, row := range []struct {
-		letter *kgo.Record
-		want   string
-	}{
-		{&kgo.Record{Topic: "dlq"}, `offset 2 of dlq-0: it is no dead letter`},
-		{newLetter("__consumer_offsets", 0, 0, []byte("forged")), `holds the state of the cluster`},
-		{newLetter("gone", 0, 0, nil), `cannot go back to "gone"`},
-		{newLetter("to", 9, 0, nil), `partition 9 of "to"`},
-	} {
-		r.write(row.letter)
-		r.Expect(yes, back(int64(2+i)), 1, row.want)
-	}
+	early := newLetter("to", 1, 0, nil)
+	early.Timestamp = time.UnixMilli(1_700_000_000_000)
+	r.write(&kgo.Record{Topic: "dlq"}, newLetter("gone", 0, 0, nil), newLetter("to", 9, 0, nil),
+		newLetter("from", 0, 99, nil), early, newLetter("from", 0, 1, nil), newLetter("from", 0, 1, nil))
+	r.Expect(yes, back(0), 1, `Copied 1 record\..*offset 2 of dlq-0: it is no dead letter.*"gone".*partition 9 of "to"`+
+		`.*offset 99 of from-0 is gone.*too new.*1 dead letter whose.*5 records could not be sent back`)
+	r.Expect(yes, back(0), 0, `nothing to copy`)
+
+	r.write(newLetter("__consumer_offsets", 0, 0, []byte("forged")))
+	r.Expect(yes, back(0), 1, `holds the state of the cluster`)
 }
