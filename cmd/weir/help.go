@@ -30,11 +30,10 @@ func commandGroups() []commandGroup {
 			"server", "demo", "sandbox", "console", "doctor", "top", "safe-to-stop", "drain", "rebalance",
 			"decommission", "move",
 		}},
-		{title: "Copy and recover", commands: []string{
-			"copy", "backup", "restore", "mirror", "recover-quorum", "adopt",
-		}},
+		{title: "Copy and recover", commands: []string{"copy", "backup", "restore", "mirror", "recover-quorum"}},
 		{title: "Other commands", namesOnly: true, commands: []string{
-			"plan", "install-tools", "completion", "man-pages", "helm-hook", "zookeeper-server", "version", "help",
+			"adopt", "plan", "install-tools", "completion", "man-pages", "helm-hook", "zookeeper-server", "version",
+			"help",
 		}},
 		{title: "Apache Kafka's tools, with their usual flags", namesOnly: true, commands: listToolNames()},
 	}
