@@ -36,7 +36,7 @@ func (o *OffsetForLeaderEpoch) Handle(_ context.Context, c *Call, r kmsg.Request
 			q := &t.Partitions[j]
 			rp := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 			rp.Partition, rp.LeaderEpoch, rp.EndOffset = q.Partition, -1, -1
-			err := error(errUnknownPartition)
+			err := errUnknownPartition
 			if topic, ok := img.Topic(t.Topic); ok {
 				rp.LeaderEpoch, rp.EndOffset, err = o.one(c, topic.ID, q, req)
 				if _, exists := topic.Partition(q.Partition); !exists {

@@ -184,7 +184,7 @@ func (x *verification) needsCoordinator(p *verifying) bool {
 // explain translates the coordinator's error for the producer. A producer does not retry a write after the
 // coordinator's own temporary errors, so those become NOT_ENOUGH_REPLICAS, which it does retry.
 func (r *verified) explain(add bool, version int16) {
-	k, ok := r.err.(*kerr.Error)
+	k, ok := r.err.(*kerr.Error) //nolint:errorlint // A wrapped error has its explanation already.
 	if !ok {
 		return
 	}

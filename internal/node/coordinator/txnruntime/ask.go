@@ -199,7 +199,7 @@ func kindOfCode(code int16) *kerr.Error {
 	if code == 0 {
 		return nil
 	}
-	if e, ok := kerr.ErrorForCode(code).(*kerr.Error); ok {
+	if e, ok := errors.AsType[*kerr.Error](kerr.ErrorForCode(code)); ok {
 		return e
 	}
 	return kerr.UnknownServerError

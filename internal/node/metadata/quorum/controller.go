@@ -13,7 +13,6 @@ import (
 	"weir/internal/common/base/statemachine"
 	"weir/internal/common/protocol/logend"
 	"weir/internal/common/protocol/records"
-	"weir/internal/common/protocol/uuid"
 	"weir/internal/node/metadata/controller"
 	"weir/internal/node/metadata/image"
 	"weir/internal/node/metadata/kraft"
@@ -213,7 +212,7 @@ func (n *Node) tellUnclean(res controller.Result, img *image.Image) {
 		if p == nil || len(p.Replicas) == 1 || slices.Contains(res.Compared, id) {
 			continue // no replica has more than the new leader
 		}
-		name := uuid.UUID(r.TopicID).String()
+		name := r.TopicID.String()
 		if t, ok := img.TopicByID(r.TopicID); ok {
 			name = t.Name
 		}

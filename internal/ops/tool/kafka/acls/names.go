@@ -26,7 +26,7 @@ func patternType(g *cli.Given) (kmsg.ACLResourcePatternType, error) {
 	}
 	i := slices.Index(admin.ACLPatternTypes, strings.ToUpper(text))
 	if i < 1 {
-		return 0, fmt.Errorf("Cannot parse argument '%s' of option resource-pattern-type", text) //nolint:staticcheck // Apache Kafka's words
+		return 0, fmt.Errorf("Cannot parse argument '%s' of option resource-pattern-type", text)
 	}
 	if t := kmsg.ACLResourcePatternType(i); !g.Has("add") || t > kmsg.ACLResourcePatternTypeMatch {
 		return t, nil

@@ -52,11 +52,11 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 	for i, id := range ids {
 		switch app, err := described[i], errs[i]; {
 		case errors.Is(err, kerr.GroupIDNotFound):
-			kept[id] = fmt.Errorf("Group '%s' does not exist or is not a streams group.", id) //nolint:staticcheck // Apache Kafka's words
+			kept[id] = fmt.Errorf("Group '%s' does not exist or is not a streams group.", id)
 		case err != nil:
 			return err
 		case app.State != "Empty":
-			kept[id] = fmt.Errorf("Streams group '%s' is not EMPTY.", id) //nolint:staticcheck // Apache Kafka's words
+			kept[id] = fmt.Errorf("Streams group '%s' is not EMPTY.", id)
 		default:
 			apps[id] = app
 			empty = append(empty, app)
