@@ -21,7 +21,14 @@ func (o *operator) awaitBrokers(want int) {
 	o.t.Helper()
 	pollUntil(o.t, "the live brokers", func() bool {
 		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(o.t.Context(), o.client.Broker(1))
-		return err == nil && len(resp.Brokers) == want
+		if err != nil || len(resp.Brokers) != want {
+			return false
+		}
+		// The console may ask any of them.
+		return !slices.ContainsFunc(resp.Brokers, func(b kmsg.MetadataResponseBroker) bool {
+			other, err := kmsg.NewPtrMetadataRequest().RequestWith(o.t.Context(), o.client.Broker(int(b.NodeID)))
+			return err != nil || len(other.Brokers) != want
+		})
 	})
 }
 
