@@ -17,6 +17,7 @@ import (
 	"weir/internal/common/base/clock"
 	"weir/internal/common/base/poll"
 	"weir/internal/common/protocol/batch"
+	"weir/internal/ops/admin"
 	"weir/internal/ops/admin/client"
 )
 
@@ -63,6 +64,9 @@ func (plan *Plan) Run(ctx context.Context, show func(Progress)) (Progress, error
 	err = w.writeAll(ctx, writing, chunks)
 	if err != nil {
 		w.abortRound(ctx)
+	} else {
+		// A transaction's offsets appear shortly after its commit. A run that follows at once should see them.
+		admin.Await(writing, func() bool { return plan.checkAlone(writing, w.stored) == nil })
 	}
 	stopReading()
 	for range chunks { // This waits for the reader to return.
