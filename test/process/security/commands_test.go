@@ -175,7 +175,7 @@ func TestEveryChangeFollowsTheRuleOfConsent(t *testing.T) {
 		{"move topic t --from 1 --to-dir " + c.node.LogDirs[1], "log-dirs --describe --topic-list t"},
 		{"move partition t-0 --from 1 --to-dir " + c.node.LogDirs[0], "log-dirs --describe --topic-list t"},
 		{"group seek g start?", "group describe g"},
-		{"group skip g?", "group describe g"},
+		{"group skip g --topic t:0?", "group describe g"},
 		{"copy dlq.g --back?", "topic describe t"},
 		{"group delete g?", "group list"},
 		{"topic create u", "topic list"},
