@@ -68,14 +68,20 @@ func startWithOldRecords(t *testing.T, disk vfs.FS, wall clock.Clock, tiered boo
 	return r
 }
 
-// awaitSizeHistory waits until the broker would notice a topic's growth.
+// awaitSizeHistory waits until the broker would notice a topic's growth. That takes a reading of the disk after the
+// topic was created, because the first size of a topic does not count as growth.
 func awaitSizeHistory(t *testing.T, n *testnode.Node) {
 	t.Helper()
 	c, err := client.Connect(client.Options{Bootstrap: n.Addr})
 	noError(t, err)
 	defer c.Close()
+	var lengths []int64
 	testnode.Until(t, testnode.Patience, "the broker records sizes", func() error {
-		if f := load.ReadForecast(t.Context(), c, n.ID, n.ID); len(f.Dirs) == 0 || f.Dirs[0].WatchedMs == 0 {
+		f := load.ReadForecast(t.Context(), c, n.ID, n.ID)
+		if len(f.Dirs) > 0 {
+			lengths = append(lengths, f.Dirs[0].WatchedMs)
+		}
+		if len(lengths) == 0 || lengths[len(lengths)-1] == lengths[0] {
 			return fmt.Errorf("%+v", f)
 		}
 		return nil
