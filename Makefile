@@ -107,13 +107,14 @@ test-seeds:
 FOLLOW_RENAMES := n=$${GIT_CONFIG_COUNT:-0}; env GIT_CONFIG_COUNT=$$((n + 1)) GIT_CONFIG_KEY_$$n=diff.renameLimit GIT_CONFIG_VALUE_$$n=0
 
 # The linters judge the lines that have changed since the commit at which each began to apply.
+# For the length of lines, that is the last move of the folders: across it, git takes much-changed old files for new.
 lint: ## check the formatting, and run go vet and golangci-lint
 	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal weirtest test bench packaging) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
 	$(GO) vet -tags $(TAGS) ./...
 	@command -v $(GOLANGCI_LINT) >/dev/null || { echo "install golangci-lint $$(sed -n 's/^lint_version=//p' .ci/run)"; exit 1; }
 	@test "$$(git rev-parse --is-shallow-repository)" = false || { echo 'lint needs the whole history: git fetch --unshallow'; exit 1; }
 	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS) --new-from-rev c9d7cba6 ./...
-	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS),faults --enable-only lll --new-from-rev c8268af1 ./...
+	$(FOLLOW_RENAMES) $(GOLANGCI_LINT) run --build-tags $(TAGS),faults --enable-only lll --new-from-rev ed1c74f9 ./...
 
 # Every package that starts goroutines, under the race detector; needs a C compiler.
 # Large records, the simulation and the SWEEPS take minutes there. The part race-faults of the release check has the last two.
