@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/ops/admin"
+	"weir/internal/ops/admin/group"
 	"weir/internal/ops/admin/reader"
 	"weir/internal/ops/cli"
 )
@@ -63,7 +64,7 @@ func (plan *Plan) planReturn(ctx context.Context) error {
 			others++
 		}
 		return nil
-	}, func(ranges) error { return nil })
+	}, func(group.Offsets) error { return nil })
 	if err != nil {
 		return err
 	}

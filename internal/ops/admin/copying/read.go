@@ -11,6 +11,7 @@ import (
 	"weir/internal/ops/admin"
 	"weir/internal/ops/admin/client"
 	"weir/internal/ops/admin/decode"
+	"weir/internal/ops/admin/group"
 	"weir/internal/ops/admin/reader"
 	"weir/internal/ops/admin/schemas"
 )
@@ -28,8 +29,8 @@ type item struct {
 // chunk is the next records to write.
 type chunk struct {
 	items []item
-	// after is what is left once the items are written, or nil. It passes the offsets that the filter has dropped.
-	after ranges
+	// after is where the partitions stand once the items are written, or nil. It passes what the filter has dropped.
+	after group.Offsets
 }
 
 // Omissions counts the records that a run has read, and has not copied although they may have been wanted.
@@ -42,7 +43,7 @@ type Omissions struct {
 // visitSelected calls visit for each record of the ranges that the filter selects, and passed after each round of
 // fetches. It returns the number of records that the filter could not decode.
 func (plan *Plan) visitSelected(
-	ctx context.Context, visit func(*kgo.Record) error, passed func(left ranges) error,
+	ctx context.Context, visit func(*kgo.Record) error, passed func(next group.Offsets) error,
 ) (undecoded int64, _ error) {
 	stream := reader.NewStream(plan.Source, []admin.Topic{plan.From},
 		reader.Range{Committed: true, Timeout: retryTimeout, Notify: plan.Notify})
@@ -51,18 +52,20 @@ func (plan *Plan) visitSelected(
 	}
 	var failure error
 	var decoded decode.Record
-	visitOne := func(r *kgo.Record) error {
+	var borrowed kgo.Record
+	visitOne := func(r *reader.Record) error {
 		if plan.Filter == nil {
-			return visit(r)
+			return visit(r.Clone())
 		}
-		plan.Decoder.DecodeInto(ctx, r, &decoded)
+		r.Borrow(&borrowed)
+		plan.Decoder.DecodeInto(ctx, &borrowed, &decoded)
 		err := plan.Filter.Undecided(&decoded)
 		// A record must not count as passed because its schema could not be fetched.
 		if ctx.Err() != nil || errors.Is(err, schemas.ErrUnavailable) || errors.Is(err, schemas.ErrForbidden) {
 			return cmp.Or(ctx.Err(), fmt.Errorf("the filter cannot test it: %w", err))
 		}
 		if plan.Filter.Match(&decoded) {
-			return visit(r)
+			return visit(r.Clone())
 		}
 		if err != nil {
 			undecoded++
@@ -73,18 +76,14 @@ func (plan *Plan) visitSelected(
 		var err error
 		more, err = stream.Step(ctx, func(r *reader.Record) bool {
 			if failure == nil {
-				failure = describeFailure(plan.From.Name, r.Partition, r.Offset, visitOne(r.Clone()))
+				failure = describeFailure(plan.From.Name, r.Partition, r.Offset, visitOne(r))
 			}
 			return failure == nil
 		})
 		if err := cmp.Or(failure, err); err != nil {
 			return undecoded, err
 		}
-		left := ranges{}
-		for p, next := range stream.Positions() {
-			left[p.Partition] = span{next: next}
-		}
-		if err := passed(left); err != nil {
+		if err := passed(stream.Positions()); err != nil {
 			return undecoded, err
 		}
 	}
@@ -103,7 +102,7 @@ func (plan *Plan) readChunks(ctx context.Context, out chan<- chunk) (omitted Omi
 	const mostNamed = 20
 	var items []item
 	var size int
-	send := func(after ranges) error {
+	send := func(after group.Offsets) error {
 		select {
 		case out <- chunk{items, after}:
 			items, size = make([]item, 0, len(items)), 0

@@ -180,8 +180,8 @@ func (w *writer) writeChunk(ctx, writing context.Context, c chunk) error {
 			return err
 		}
 	}
-	for id, s := range c.after {
-		w.pass(id, s.next)
+	for p, next := range c.after {
+		w.pass(p.Partition, next)
 	}
 	if w.roundRecords == 0 { // A filter may find nothing for long.
 		w.show(Progress{Records: w.progress.Records, Left: w.left.count()})
